@@ -42,6 +42,8 @@ export interface Receive {
   readonly done: Promise<void>;
 }
 
+const CLEAN_UP_MS = 5_000;
+
 /** Carries out the requests of peers, if they are allowed. */
 export async function answer(
   request: Request,
@@ -65,6 +67,7 @@ export async function answer(
     await requireMember(options, peer);
     await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
   };
+  await earlierChange(volume, receives, options.clock ?? systemClock);
   await admit();
   switch (request.op) {
     case "receive": {
@@ -105,13 +108,26 @@ function located({ guest, vmid, volume, storage }: WireVolume, options: ServedVo
   return ref;
 }
 
+/** A receive whose sender has gone needs a moment to clean up. The sender's next request may come sooner, and waits for that. */
+async function earlierChange(volume: VolumeRef, receives: Map<string, Receive>, clock: Clock): Promise<void> {
+  const earlier = receives.get(keyOf(volume));
+  if (earlier === undefined) return;
+  const over = new AbortController();
+  await Promise.race([earlier.done, clock.sleep(CLEAN_UP_MS, over.signal)]);
+  over.abort();
+}
+
+function keyOf(volume: VolumeRef): string {
+  return `${volume.storage}/${volumeName(volume)}`;
+}
+
 /** One change of a volume at a time. A second one gets an error and must try again later. It does not wait for a long stream. */
 async function exclusively<T>(
   volume: VolumeRef,
   receives: Map<string, Receive>,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const key = `${volume.storage}/${volumeName(volume)}`;
+  const key = keyOf(volume);
   if (receives.has(key)) throw new QuorateError("Locked", `${key} is being received already`);
   const abort = new AbortController();
   const running = work(abort.signal);

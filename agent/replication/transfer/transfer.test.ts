@@ -340,6 +340,15 @@ describe("a stream", () => {
     abort.abort();
     await assert.rejects(first, { reason: "Aborted" });
   });
+
+  test("a stream waits for one that is about to end", async () => {
+    storage.receive = shell("exec cat >/dev/null");
+    const { promise: running, resolve: started } = Promise.withResolvers<number>();
+    const first = clientOf(n1).receive({ ...sending, produce: produce("echo x; sleep 0.5"), onBytes: started });
+    await running;
+    const second = clientOf(n1).receive({ ...sending, produce: produce("echo yz") });
+    assert.deepEqual(await Promise.all([first, second]), [2, 3]);
+  });
 });
 
 describe("a cut connection", () => {
