@@ -135,7 +135,12 @@ describe("the copies of a deleted job on a real API server", { skip }, () => {
     await controlPlane.kubectl(["delete", "namespace", "ends", "--wait=false"]);
     await remove("ends", "replicationjob", name);
     neverUnwanted(await untilGone("ends"));
-    assert.deepEqual(told, ['CopiesLeft: copies of Guest "web1" stay on n2: namespace "ends" is being deleted']);
+    await eventually(
+      "the event, which follows the write",
+      async () => told,
+      () =>
+        assert.deepEqual(told, ['CopiesLeft: copies of Guest "web1" stay on n2: namespace "ends" is being deleted']),
+    );
   });
 
   for (const [kind, object] of [

@@ -5,7 +5,7 @@ import { execa } from "execa";
 import { load, loadAll } from "js-yaml";
 import { systemClock } from "../../clock.ts";
 import type { Cluster, ClusterNode, Guest, HAResource, ReplicationJob } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { classify, QuorateError } from "../../errors.ts";
 import { buildImage } from "../image/index.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 import { ensureBinaries } from "../tools/index.ts";
@@ -129,17 +129,28 @@ export class Installed {
 
   /** Of the Cluster. */
   async untilCondition(type: string, deadlineMs: number): Promise<void> {
-    await this.lab.kubectl(
-      [
-        "wait",
-        "--namespace",
-        NAMESPACE,
-        `--for=condition=${type}`,
-        "cluster/lab",
-        `--timeout=${Math.round(deadlineMs / 1000)}s`,
-      ],
-      { timeoutMs: deadlineMs + 10_000 },
-    );
+    await this.lab
+      .kubectl(
+        [
+          "wait",
+          "--namespace",
+          NAMESPACE,
+          `--for=condition=${type}`,
+          "cluster/lab",
+          `--timeout=${Math.round(deadlineMs / 1000)}s`,
+        ],
+        { timeoutMs: deadlineMs + 10_000 },
+      )
+      .catch((error: unknown) => this.#explain(error));
+  }
+
+  /** Throws the error again, with what the objects say that are not ready. */
+  async #explain(error: unknown): Promise<never> {
+    const said = '{range .items[*]}{.kind}/{.metadata.name}: {.status.conditions[?(@.status!="True")].message}; {end}';
+    const kinds = "haresources,guests,clusters,clusternodes";
+    const found = await this.kubectl(["get", kinds, "-o", `jsonpath=${said}`]).catch(String);
+    const failure = classify(error);
+    throw new QuorateError(failure, `${failure.message}; ${found}`, { cause: error });
   }
 
   cluster(): Promise<Cluster> {
@@ -170,7 +181,7 @@ export class Installed {
       deadlineMs,
       `guest ${name} to run${node === undefined ? "" : ` on ${node}`}`,
       { intervalMs: 250 },
-    );
+    ).catch((error: unknown) => this.#explain(error));
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { TestEvent } from "node:test/reporters";
 
 /**
- * A node:test reporter that writes one JSON line for each finished test (not suite): its name, file and outcome.
+ * A node:test reporter that writes one JSON line for each finished test (and suite whose set-up failed): its name, file and outcome.
  * The runner adds them up over all tiers, so that the closing line counts what was really run. Each has its time. What stands at the top of
  * a file is marked, tests and suites alike: together that is what the file costs. A test that was skipped or failed has the reason.
  */
@@ -10,7 +10,9 @@ export default async function* countsReporter(source: AsyncIterable<TestEvent>):
     if (event.type !== "test:pass" && event.type !== "test:fail") continue;
     const data = event.data;
     const cost = { milliseconds: Math.round(data.details.duration_ms), ...(data.nesting === 0 ? { top: true } : {}) };
-    if (data.details.type === "suite") {
+    // Its tests only say that they were cancelled. The reason is with the suite.
+    const isHookFailure = event.type === "test:fail" && failureOf(event.data.details) === "hookFailed";
+    if (data.details.type === "suite" && !isHookFailure) {
       if (data.nesting === 0) yield `${JSON.stringify({ file: data.file, ...cost })}\n`;
       continue;
     }
@@ -30,5 +32,9 @@ export default async function* countsReporter(source: AsyncIterable<TestEvent>):
 /** What the test itself threw, as one short line. */
 function whyFailed({ error }: { readonly error: Error }): string {
   const message = error.cause instanceof Error ? error.cause.message : String(error.cause ?? error.message);
-  return message.replaceAll(/\s+/g, " ").trim().slice(0, 600);
+  return message.replaceAll(/\s+/g, " ").trim().slice(0, 1500);
+}
+
+function failureOf({ error }: { readonly error: Error }): unknown {
+  return "failureType" in error ? error.failureType : undefined;
 }

@@ -83,7 +83,7 @@ export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Pr
     host,
     holder: holder.pid,
     dataset: "tank/guests",
-    zfs: (...args) => run("zfs", args),
+    zfs: (...args) => whenNotBusy(() => run("zfs", args)),
     killDaemon,
     startDaemon: async () => {
       const mounted = (await run("sh", ["-c", "grep ' fuse.zfs ' /proc/mounts | cut -d' ' -f2"]))
@@ -100,6 +100,17 @@ export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Pr
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Userland ZFS hears of the end of a use some moments late, and says until then that the dataset is busy. */
+async function whenNotBusy(command: () => Promise<string>): Promise<string> {
+  for (const deadline = Date.now() + 5_000; ; await delay(100)) {
+    try {
+      return await command();
+    } catch (error) {
+      if (Date.now() > deadline || !/is busy/.test(String(error))) throw error;
+    }
+  }
 }
 
 /** A process that ends with this one, whatever ends it. */
