@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { TUNABLE } from "../../corosync-conf/index.ts";
 import { QuorateError } from "../../errors.ts";
 
 /** An allowed section: its settings, its subsections, and its required entries. */
@@ -45,6 +46,7 @@ const ROOT: Shape = {
         crypto_hash: is("sha256", "sha384", "sha512"),
         token: number,
         token_coefficient: number,
+        ...TUNABLE.totem,
       },
       required: ["transport", "crypto_cipher", "crypto_hash"],
       sections: {
@@ -95,9 +97,9 @@ const ROOT: Shape = {
       },
     },
     logging: {
-      values: { to_stderr: is("no"), to_logfile: is("no"), to_syslog: is("yes"), debug: is("off") },
+      values: { to_stderr: is("no"), to_logfile: is("no"), to_syslog: is("yes"), debug: is("off"), ...TUNABLE.logging },
     },
-    system: { values: { sched_rr: is("no") } },
+    system: { values: { sched_rr: is("no"), ...TUNABLE.system } },
   },
 };
 

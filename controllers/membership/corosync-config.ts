@@ -1,3 +1,4 @@
+import type { Tuning } from "../../corosync-conf/index.ts";
 import type { ClusterStatus } from "../../crds/index.ts";
 
 /**
@@ -13,6 +14,8 @@ export interface CorosyncConfig {
   readonly tokenCoefficientMilliseconds: number;
   /** Real-time scheduling of corosync; off only on hosts that have no budget for it. */
   readonly realtime: boolean;
+  /** What a cluster that was taken over has kept of its own settings. */
+  readonly tuning?: Tuning;
   /** In order of their number. */
   readonly links: readonly ConfigLink[];
   /** In order of their id. */
@@ -90,7 +93,7 @@ function without(present: readonly FormerNode[], known: readonly FormerNode[]): 
 
 /** The same content in one order of keys and list items. */
 export function normalize(config: CorosyncConfig): CorosyncConfig {
-  const { qdevice, expectedVotes, formerNodes = [] } = config;
+  const { tuning, qdevice, expectedVotes, formerNodes = [] } = config;
   return {
     clusterName: config.clusterName,
     cipher: config.cipher,
@@ -98,6 +101,7 @@ export function normalize(config: CorosyncConfig): CorosyncConfig {
     tokenMilliseconds: config.tokenMilliseconds,
     tokenCoefficientMilliseconds: config.tokenCoefficientMilliseconds,
     realtime: config.realtime,
+    ...(tuning === undefined ? {} : { tuning }),
     links: config.links.map(({ number, priority }) => ({ number, priority })).sort((a, b) => a.number - b.number),
     nodes: config.nodes
       .map(({ name, nodeId, votes, addresses }) => ({

@@ -46,6 +46,8 @@ export interface DesiredOutput {
 
 /** Set to "no" on a Cluster whose hosts have no real-time budget for corosync (containers). */
 export const SCHED_RR_ANNOTATION = "quorate.dev/corosync-sched-rr";
+/** Set to "no" on a Cluster that was taken over, to give up the settings of corosync that it has kept. */
+const TUNING_ANNOTATION = "quorate.dev/corosync-tuning";
 
 export function desiredFrom(input: DesiredInput): DesiredOutput {
   const { cluster } = input;
@@ -80,6 +82,7 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
         spec.tokenCoefficientMilliseconds ?? input.current?.tokenCoefficientMilliseconds ?? tokenCoefficientOf(cluster),
       key: { generation: spec.crypto.keyGeneration, ...(input.nextKey === undefined ? {} : { next: input.nextKey }) },
       realtime: cluster.metadata.annotations?.[SCHED_RR_ANNOTATION] !== "no",
+      ...(cluster.metadata.annotations?.[TUNING_ANNOTATION] === "no" ? { dropsTuning: true } : {}),
       links,
       nodes: desiredNodes,
       ...(unnumbered === undefined ? {} : { unnumbered: unnumbered.metadata.name }),

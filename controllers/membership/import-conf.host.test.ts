@@ -95,8 +95,9 @@ describe("a ring that others configured is taken over while it runs", { skip: ri
         [],
       );
       assert.deepEqual(await ringIds(), before);
-      const cmap = await nodes[0]?.host.run("corosync-cmapctl", ["uidgid."], { timeoutMs: 5000 });
+      const cmap = await nodes[0]?.host.run("corosync-cmapctl", [], { timeoutMs: 5000 });
       assert.match(cmap?.stdout ?? "", /^uidgid.config.gid.65534 /m, "whom it let in, it lets in");
+      assert.match(cmap?.stdout ?? "", /^runtime.config.totem.max_messages \(u32\) = 30$/m, "its tuning is in force");
       const [quorum] = await all();
       assert.ok(quorum?.state === "Running");
       assert.equal(quorum.votes.needed, 2, "also of two hosts: two_node is gone");

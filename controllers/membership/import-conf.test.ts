@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
+import { normalize } from "./corosync-config.ts";
 import { readForeignCluster } from "./import-conf.ts";
+import { parseCorosync } from "./parse-conf.ts";
+import { renderCorosync } from "./render.ts";
 
 const THEIRS = `totem {
   version: 2
@@ -73,6 +76,20 @@ test("a cluster of others, as Quorate would write it, and all that would change"
     "+ totem.link_mode: passive",
     "+ totem.token_coefficient: 650",
   ]);
+});
+
+test("its tuning is kept, and read back from the hosts; what fencing depends on is not", () => {
+  const theirs = THEIRS.replace("token: 5000", "max_messages: 30\n  consensus: 60000").replace(
+    "to_logfile: yes",
+    "timestamp: on",
+  );
+  const { config = assert.fail(), differences = [] } = readForeignCluster(theirs) ?? {};
+  assert.deepEqual(config.tuning, { "totem.max_messages": "30", "logging.timestamp": "on" });
+  assert.deepEqual(
+    differences.filter((line) => /max_messages|timestamp|consensus/.test(line)),
+    ["- totem.consensus: 60000"],
+  );
+  assert.deepEqual(parseCorosync(renderCorosync(normalize(config), 5))?.config, config);
 });
 
 describe("what cannot be taken over while it runs is said, with the way", () => {

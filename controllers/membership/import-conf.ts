@@ -1,6 +1,6 @@
 /** What becomes of a corosync cluster that others made when Quorate takes it over while it runs. Pure. */
 import { isIP } from "node:net";
-import { type ConfDescription, describeConf, isExample, readConf } from "../../corosync-conf/index.ts";
+import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../corosync-conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { FIRST_LINK_PORT, renderCorosync } from "./render.ts";
 
@@ -25,7 +25,7 @@ export function readForeignCluster(text: string): ForeignCluster | undefined {
     if (clusterName === "" || isExample(description)) return undefined;
     const obstacles = obstaclesOf(description);
     if (obstacles.length > 0) return { clusterName, version, obstacles, differences: [] };
-    const config = configOf(description);
+    const config = { ...configOf(description), ...tuningOf(conf.settings) };
     const next = readConf(renderCorosync(config, version + 1));
     return { clusterName, version, config, obstacles, differences: differencesOf(conf.settings, next.settings) };
   } catch {

@@ -1,14 +1,19 @@
 /** The reverse of `renderCorosync`: reads a host's corosync.conf, if Quorate wrote it. Pure. */
-import { type ConfDescription, describeConf, readConf } from "../../corosync-conf/index.ts";
+import { type ConfDescription, describeConf, readConf, tuningOf } from "../../corosync-conf/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig, FormerNode } from "./corosync-config.ts";
 import { renderCorosync } from "./render.ts";
 
 /** @returns undefined unless Quorate would write exactly this text. */
 export function parseCorosync(text: string): { config: CorosyncConfig; version: number } | undefined {
   try {
-    const description = describeConf(readConf(text));
+    const conf = readConf(text);
+    const description = describeConf(conf);
     const formerNodes = formerNodesOf(text);
-    const config = { ...configOf(description), ...(formerNodes.length === 0 ? {} : { formerNodes }) };
+    const config = {
+      ...configOf(description),
+      ...tuningOf(conf.settings),
+      ...(formerNodes.length === 0 ? {} : { formerNodes }),
+    };
     const version = description.configVersion ?? 0;
     return renderCorosync(config, version) === text ? { config, version } : undefined;
   } catch {

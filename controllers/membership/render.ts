@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { WRITTEN_BY_QUORATE } from "../../corosync-conf/index.ts";
+import { TUNABLE, WRITTEN_BY_QUORATE } from "../../corosync-conf/index.ts";
 import { QuorateError } from "../../errors.ts";
 import { QDEVICE_SYNC_TIMEOUT_MS, QDEVICE_TIMEOUT_MS } from "../ha/step/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-config.ts";
@@ -37,6 +37,7 @@ export function renderCorosync(config: CorosyncConfig, version: number): string 
     ["crypto_hash", config.hash],
     ["token", config.tokenMilliseconds],
     ["token_coefficient", config.tokenCoefficientMilliseconds],
+    ...tuned("totem", config),
     ...config.links.map(
       ({ number, priority }): Item => [
         "interface",
@@ -60,20 +61,23 @@ export function renderCorosync(config: CorosyncConfig, version: number): string 
     ["quorum", quorum],
     [
       "logging",
-      [
-        ["to_stderr", "no"],
-        ["to_logfile", "no"],
-        ["to_syslog", "yes"],
-        ["debug", "off"],
-      ],
+      [["to_stderr", "no"], ["to_logfile", "no"], ["to_syslog", "yes"], ["debug", "off"], ...tuned("logging", config)],
     ],
   ];
-  if (!config.realtime) sections.push(["system", [["sched_rr", "no"]]]);
+  const system = [...(config.realtime ? [] : [["sched_rr", "no"] as const]), ...tuned("system", config)];
+  if (system.length > 0) sections.push(["system", system]);
   const former = (config.formerNodes ?? []).map(({ name, nodeId }) => `# Former node: ${nodeId} ${word(name)}\n`);
   return `${WRITTEN_BY_QUORATE}\n${former.join("")}${block(sections, "")}`;
 }
 
 type Item = readonly [key: string, value: string | number | readonly Item[]];
+
+function tuned(section: keyof typeof TUNABLE, { tuning = {} }: CorosyncConfig): Item[] {
+  return Object.keys(TUNABLE[section]).flatMap((key): Item[] => {
+    const value = tuning[`${section}.${key}`];
+    return value === undefined ? [] : [[key, word(value)]];
+  });
+}
 
 function nodeItems({ name, nodeId, votes, addresses }: ConfigNode): Item[] {
   return [

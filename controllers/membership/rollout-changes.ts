@@ -140,7 +140,9 @@ function settings(config: CorosyncConfig, desired: Desired): Change | undefined 
     number,
     priority: desired.links.find((link) => link.number === number)?.priority ?? priority,
   }));
-  const next = { ...config, cipher, hash, tokenMilliseconds, tokenCoefficientMilliseconds, realtime, links };
+  const { tuning: _, ...untuned } = config;
+  const kept = desired.dropsTuning ? untuned : config;
+  const next = { ...kept, cipher, hash, tokenMilliseconds, tokenCoefficientMilliseconds, realtime, links };
   if (JSON.stringify(next) !== JSON.stringify(config)) {
     if (desired.settingsHeld !== undefined) return { step, reason: desired.settingsHeld };
     return { step, reason: "settings of the whole cluster change", config: next };

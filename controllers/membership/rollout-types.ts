@@ -41,6 +41,8 @@ export interface Desired {
   readonly tokenMilliseconds: number;
   readonly tokenCoefficientMilliseconds: number;
   readonly realtime: boolean;
+  /** The settings that were kept when the cluster was taken over are to go. */
+  readonly dropsTuning?: true;
   readonly links: readonly DesiredLink[];
   /** In the order in which they shall join. */
   readonly nodes: readonly DesiredNode[];
