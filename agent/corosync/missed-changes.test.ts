@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { needsRestart } from "./missed-changes.ts";
+import { sampleConf } from "./testing/recorded.ts";
+
+const moved = (conf: string) => conf.replaceAll("10.9.0.", "10.8.0.");
+/** @returns without quorum, and with it */
+const restarts = (next: string, old = sampleConf(3)) =>
+  [false, true].map((quorate) => needsRestart(old, next, quorate));
+
+test("corosync starts anew for another address, and where nobody hears it any more", () => {
+  assert.deepEqual(restarts(moved(sampleConf(5))), [true, true]);
+  assert.deepEqual(restarts(sampleConf(5).replaceAll("ring0", "ring1")), [true, false]);
+  assert.deepEqual(restarts(sampleConf(5).replace("aes256", "aes128")), [true, false]);
+});
+
+test("it runs on for what it can load, and for what it would not be given", () => {
+  for (const next of [sampleConf(5, [1, 2, 4]), moved(sampleConf(3)), moved(sampleConf(5, [1, 2, 3], "other"))])
+    assert.deepEqual(restarts(next), [false, false]);
+  assert.deepEqual(restarts(moved(sampleConf(5)), sampleConf(3).replace(/^#.*\n/, "")), [false, false], "of others");
+  assert.throws(() => restarts(moved(sampleConf(5)).replace("aes256", "none")), { reason: "ConfigInvalid" });
+});
