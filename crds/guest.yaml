@@ -170,21 +170,23 @@ spec:
                   type: boolean
                   default: false
                   description: >-
-                    Start the guest when its node has booted and is quorate. Default false. Not used by this version: put the guest under HA, where the
-                    HAResource says what should be.
+                    Start the guest once after each boot of its node, when that is quorate. Default false. Without effect on a guest that has an
+                    HAResource: that says whether it runs.
                 startOrder:
                   type: integer
                   format: int32
                   minimum: 0
                   maximum: 100000
-                  description: "Place in the order of starting on boot, smallest first; stopping goes the other way. Default: after all that have one, by vmid. Not used by this version."
+                  description: >-
+                    Place in the order in which a node that has booted starts its guests, under HA or not, smallest first. Guests of one order start
+                    together. Default: after all that have one.
                 startDelaySeconds:
                   type: integer
                   format: int32
                   minimum: 0
                   maximum: 3600
                   default: 0
-                  description: Seconds to wait after this guest before the next one is started on boot. Default 0. Not used by this version.
+                  description: Seconds that a node that has booted waits after the start of this guest, before it starts the next one by order and vmid. Default 0.
                 resources:
                   title: GuestResources
                   type: object

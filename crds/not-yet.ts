@@ -16,16 +16,12 @@ export interface NotYet {
 
 const ALWAYS_TLS = "data is always sent with mutual TLS";
 const FIRST_LINK = "data always takes the network of the first link";
-const UNDER_HA = "put the guest under HA with an HAResource, which starts it";
 
 export const NOT_YET: readonly NotYet[] = [
   { kind: "Cluster", field: "spec.migration.type", value: "Insecure", instead: ALWAYS_TLS },
   { kind: "Cluster", field: "spec.migration.network", instead: FIRST_LINK },
   { kind: "Cluster", field: "spec.migration.maxParallel", but: 1, instead: "moves are not counted" },
   { kind: "Cluster", field: "spec.storages[].type", value: "Btrfs", instead: "no guest can have a volume there" },
-  { kind: "Guest", field: "spec.onBoot", value: true, instead: UNDER_HA },
-  { kind: "Guest", field: "spec.startOrder", instead: UNDER_HA },
-  { kind: "Guest", field: "spec.startDelaySeconds", but: 0, instead: UNDER_HA },
   { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
   {
     kind: "Guest",

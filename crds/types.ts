@@ -1895,17 +1895,18 @@ export interface GuestSpec {
    */
   initialNodeName?: string;
   /**
-   * Start the guest when its node has booted and is quorate. Default false. Not used by this version: put the guest
-   * under HA, where the HAResource says what should be.
+   * Start the guest once after each boot of its node, when that is quorate. Default false. Without effect on a guest
+   * that has an HAResource: that says whether it runs.
    */
   onBoot: boolean;
   /**
-   * Place in the order of starting on boot, smallest first; stopping goes the other way. Default: after all that have
-   * one, by vmid. Not used by this version.
+   * Place in the order in which a node that has booted starts its guests, under HA or not, smallest first. Guests of one
+   * order start together. Default: after all that have one.
    */
   startOrder?: number;
   /**
-   * Seconds to wait after this guest before the next one is started on boot. Default 0. Not used by this version.
+   * Seconds that a node that has booted waits after the start of this guest, before it starts the next one by order and
+   * vmid. Default 0.
    */
   startDelaySeconds: number;
   /**

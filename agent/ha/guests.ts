@@ -1,6 +1,6 @@
 import { type Guest, type HAResource, isDecided } from "../../crds/index.ts";
 import { named } from "../../named.ts";
-import type { LrmGuestView, LrmState } from "./step/index.ts";
+import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
 
 /** Whether each guest of this cluster runs on this host, as systemd and the drivers said last. */
 export type RunningHere = (guest: string) => boolean | "unknown";
@@ -58,6 +58,25 @@ export function guestsHere(
   }
   const strays = unitsHere.filter((name) => places.has(name) && named(guests, name) === undefined);
   return { guests, strays, undecided: strays.filter((name) => [undefined, node].includes(places.get(name))) };
+}
+
+/** The guests that are bound to this node, for the order of their start. */
+export function boundHere(
+  node: string,
+  guests: readonly Guest[],
+  isUnderHa: (guest: string) => boolean,
+  running: RunningHere,
+): BootGuest[] {
+  return guests
+    .filter(({ metadata, status }) => status?.nodeName === node && metadata.deletionTimestamp === undefined)
+    .map(({ metadata: { name }, spec, status }) => ({
+      id: name,
+      vmid: status?.vmid ?? 0,
+      ...(spec.startOrder === undefined ? {} : { order: spec.startOrder }),
+      delay: spec.startDelaySeconds * 1000,
+      onBoot: spec.onBoot && !isUnderHa(name) && status?.lock === undefined,
+      running: running(name),
+    }));
 }
 
 /**

@@ -15,6 +15,7 @@ import {
 import { QuorateError } from "../../errors.ts";
 import { ConflictError, type KubeApi, type Lease } from "../../kube/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
+import { BootFile } from "./boot-file.ts";
 import { knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
@@ -113,6 +114,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
     node: "n1",
     clock,
     log,
+    bootOrder: new BootFile(parts.host ?? noHost),
     lease: new NodeLease({
       client: parts.server.api,
       namespace: "lab",

@@ -15,6 +15,7 @@ import {
 import { classify, QuorateError } from "../../errors.ts";
 import type { Happening } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
+import type { BootFile } from "./boot-file.ts";
 import type { NodeLease } from "./node-lease.ts";
 import {
   initialLrmState,
@@ -43,6 +44,7 @@ export interface LrmSurroundings {
   readonly storeReadable: boolean;
   readonly watchdog: LrmView["watchdog"];
   readonly guests: LrmView["guests"];
+  readonly bound?: LrmView["bound"];
   /** HA guests that run here, but belong to another node and are not moving here. */
   readonly strays: readonly string[];
   readonly undecided?: LrmView["undecided"];
@@ -61,6 +63,7 @@ export interface LrmOptions {
   readonly log: Logger;
   readonly lease: NodeLease;
   readonly work: WorkTable;
+  readonly bootOrder: Pick<BootFile, "read" | "keep">;
   readonly look: () => Promise<LrmSurroundings>;
   /** Reads all objects of guests with quorum, so that `look` is up to date. */
   readonly relist: () => Promise<void>;
@@ -172,6 +175,8 @@ export class Lrm {
 
   /** Runs until the signal aborts. Guests run on afterwards. */
   async run(signal: AbortSignal): Promise<void> {
+    const boot = await this.#options.bootOrder.read();
+    if (boot !== undefined) this.#state = { ...this.#state, boot };
     while (!signal.aborted) {
       this.#poked = false;
       try {
@@ -223,6 +228,7 @@ export class Lrm {
         ...(this.#isListed && !around.storeWentBack ? {} : { unlisted: true }),
         watchdog: around.watchdog,
         guests: around.guests,
+        ...(around.bound === undefined ? {} : { bound: around.bound }),
         strays: around.strays,
         ...(around.undecided === undefined ? {} : { undecided: around.undecided }),
         work: this.#options.work.view,
@@ -248,6 +254,10 @@ export class Lrm {
       if (this.#exitedAt !== undefined) await this.#payOwed(around, signal);
       await this.#beatIfDue(signal);
       await this.#reportResults();
+      await this.#attempt("keep the order of starts", async () => {
+        await this.#options.bootOrder.keep(this.#state.boot);
+        return false;
+      });
       if (!again) return;
     }
   }

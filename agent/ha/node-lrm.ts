@@ -7,6 +7,7 @@ import { StartRefused } from "../guests/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
+import { BootFile } from "./boot-file.ts";
 import { knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
@@ -76,6 +77,7 @@ export class NodeLrm {
       log: log.child({ part: "lrm" }),
       lease,
       work: this.#work,
+      bootOrder: new BootFile(options.host),
       look: async () => look(),
       relist: async () => {
         await gate.begin();
@@ -88,7 +90,8 @@ export class NodeLrm {
       report: (guest, result) => writeResult(options, guest, result),
       onMode,
       onEvent: (event, type) => {
-        const about = event.about === "guest" ? caches.resource(event.subject ?? "") : caches.self();
+        const { subject = "" } = event;
+        const about = event.about === "guest" ? (caches.resource(subject) ?? caches.guest(subject)) : caches.self();
         if (about !== undefined)
           options.events.event({ regarding: about, type, reason: event.reason, action: "Act", note: event.message });
       },

@@ -13,7 +13,7 @@ import type { GuestWatch } from "../guests/index.ts";
 import type { Membership } from "../membership/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
-import { guestsHere } from "./guests.ts";
+import { boundHere, guestsHere } from "./guests.ts";
 import type { LrmSurroundings } from "./lrm.ts";
 
 export interface SurroundingsParts {
@@ -33,6 +33,8 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
   const self = caches.self();
   const { status: watchdog } = keeper;
   const armed = findCondition(cluster, ARMED);
+  const running = (name: string) => guests.running(name);
+  const isUnderHa = (name: string) => caches.resource(name) !== undefined;
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
@@ -48,9 +50,10 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
       node,
       caches.resources(),
       new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
-      (name) => guests.running(name),
+      running,
       guests.here(),
     ),
+    ...(caches.continues() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
     disarmed:
       cluster?.spec.ha.disarm !== undefined &&
       armed?.status === "False" &&

@@ -191,6 +191,7 @@ class Running {
       armed = name === "arm";
     };
     const lrm = new Lrm({
+      bootOrder: { read: async () => undefined, keep: async () => {} },
       node: "n1",
       clock,
       log,

@@ -1,4 +1,5 @@
 /** The part of Cluster.status that membership owns. Pure. */
+
 import {
   ADOPTED,
   type Cluster,
@@ -194,13 +195,12 @@ function quorate(input: ClusterStatusInput): Finding {
     const message = "no node has a vote, so there can be no majority; set spec.votes of the ClusterNodes to 1";
     return { type, status: "False", reason: "NoVotes", message };
   }
-  if (!agreement.quorate)
-    return {
-      type,
-      status: "False",
-      reason: "NotQuorate",
-      message: `${votes}; bring nodes back, or see spec.quorumOverride`,
-    };
+  if (!agreement.quorate) {
+    const away = published.config.nodes.filter((node) => node.votes > 0 && !members.includes(node));
+    const awaited = away.length === 0 ? "" : `; it waits for ${away.map(({ name }) => name).join(", ")}`;
+    const message = `${votes}${awaited}; bring nodes back, or see spec.quorumOverride`;
+    return { type, status: "False", reason: "NotQuorate", message };
+  }
   if (!agreement.byMajority) {
     const message = `corosync is quorate as ${agreement.reporters} agents report, but they are no majority; look at the other agents`;
     return { type, status: "Unknown", reason: "ReportsInMinority", message };

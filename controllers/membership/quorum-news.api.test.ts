@@ -118,7 +118,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     assert.equal(lost?.regarding?.kind, "Cluster");
     assert.match(
       lost?.note ?? "",
-      /corosync of n1.* said last that it has none\): 1 of 3 votes, 2 needed; bring nodes back/,
+      /corosync of n1.* said last that it has none\): 1 of 3 votes, 2 needed; it waits for n\d, n\d; bring nodes back/,
     );
     await end();
     await begin();

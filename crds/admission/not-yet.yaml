@@ -54,12 +54,6 @@ spec:
         resources:
           - guests
   validations:
-    - expression: '!(object.spec.?onBoot.orValue(false) == true)'
-      message: 'spec.onBoot: true has no effect in this version: put the guest under HA with an HAResource, which starts it'
-    - expression: '!(object.spec.?startOrder.hasValue())'
-      message: 'spec.startOrder has no effect in this version: put the guest under HA with an HAResource, which starts it'
-    - expression: '!(object.spec.?startDelaySeconds.orValue(0) != 0)'
-      message: 'spec.startDelaySeconds has no effect in this version: put the guest under HA with an HAResource, which starts it'
     - expression: '!(object.spec.?machine.?driver.orValue('''') == ''Libvirt'')'
       message: 'spec.machine.driver: Libvirt has no effect in this version: the guest does not start; use QEMU'
     - expression: '!(object.spec.?machine.?agent.orValue('''') == ''Enabled'')'

@@ -2,12 +2,14 @@
  * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept true: a `Started` guest
  * runs, and a `Stopped` guest does not.
  */
+
 import { named } from "../../../named.ts";
+import { waitsForItsTurn } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
-import { armedInVain, holdsLease, type World } from "./world.ts";
+import { armedInVain, freeWorkers, mayAct, type World } from "./world.ts";
 
 /** Begins what the commands ask for, as far as it is allowed now. */
 export function beginWork(world: World): readonly Change[] {
@@ -16,21 +18,21 @@ export function beginWork(world: World): readonly Change[] {
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
   if (!mayBegin(world)) return changes;
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
-  let workers = running.length;
+  let free = freeWorkers(world);
   let moves = running.filter((work) => work.action === "move").length;
   const begun = [...world.state.begun];
   for (const id of inOrder(view.guests)) {
     const guest = named(view.guests, id);
     const isBusy = named(view.work, id) !== undefined || begun.includes(id);
     if (!guest || guest.node !== view.node || isBusy) continue;
-    if (workers >= parameters.maxWorkers) break;
+    if (free === 0) break;
     const change = obey({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     if (change === undefined) continue;
     changes.push(change);
     const type = change.effects?.[0]?.type;
     if (type === undefined) continue;
     begun.push(id);
-    if (type !== "report") workers += 1;
+    if (type !== "report") free -= 1;
     if (type === "move") moves += 1;
   }
   return [...changes, { state: { begun } }];
@@ -57,9 +59,8 @@ function inOrder(guests: Readonly<Record<string, LrmGuestView>>): readonly strin
 
 function mayBegin(world: World): boolean {
   const { view, state } = world;
-  const isFresh = view.quorate && view.storeReadable && view.unlisted !== true;
   const isServing = state.mode === "Active" || state.mode === "Maintenance";
-  return holdsLease(world) && isFresh && isServing && !view.watchdog.expiring && !view.disarmed;
+  return mayAct(world) && isServing && !view.disarmed;
 }
 
 /** A guest of this node, and whether another move may begin now. */
@@ -110,7 +111,7 @@ function keepRunning({ id, guest }: Case, world: World, ended: Outcome | undefin
   const { watchdog } = world.view;
   // The answer means that the guest is guarded here. So it is sent only when the watchdog is armed.
   if (running === true) return ended === undefined && watchdog.armed ? answer(id, command.uid, "Ok", world) : undefined;
-  if (running === "unknown" || world.state.shutdownPlan === "stop") return undefined;
+  if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
   // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
   if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
   if (!watchdog.armed) return refuseUnguarded(id, command.uid, world);

@@ -1,5 +1,7 @@
 /** Handles work that has ended. It is reported to the CRM, or tried again here. */
+
 import { named } from "../../../named.ts";
+import { ON_BOOT } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { LrmWork, Outcome } from "./types.ts";
@@ -30,6 +32,9 @@ const ENDS: Readonly<Record<LrmWork["action"], (work: Ended, world: World) => Ch
 
 function endStart(work: Ended, world: World): Change {
   const { guest, outcome } = work;
+  // No command waits for an answer.
+  if (work.uid === ON_BOOT && outcome !== "TryAgain")
+    return { events: [lrmEvent(outcome === "Ok" ? "start.ok" : "start.fail", guest, said(work))] };
   if (outcome === "Ok") {
     const events = [lrmEvent("start.ok", guest, said(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };

@@ -7,6 +7,8 @@ type Ended = { readonly message?: string; readonly repeats?: true };
 type Move = { readonly mode: "live" | "restart"; readonly target: string | undefined };
 
 export interface EventData {
+  "boot.waits": { readonly after: string };
+  "boot.passed-over": { readonly seconds: number };
   "start.begin": Nothing;
   "start.ok": Ended;
   "start.fail": Ended;

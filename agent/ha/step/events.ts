@@ -10,6 +10,18 @@ const EVENTS: {
     readonly message: (subject: string, data: EventData[K]) => string;
   };
 } = {
+  "boot.waits": {
+    class: "notice",
+    reason: "WaitsForItsTurn",
+    message: (s, d) =>
+      `the host has booted, and starts ${s} after ${d.after} (spec.startOrder, spec.startDelaySeconds)`,
+  },
+  "boot.passed-over": {
+    class: "notice",
+    reason: "TurnMissed",
+    level: "warning",
+    message: (s, d) => `${s} has not started within ${d.seconds} s of its turn; the host goes on with the next guests`,
+  },
   "start.begin": { class: "action", reason: "Starting", message: (s) => `starting ${s}` },
   "start.ok": { class: "action", reason: "Started", message: (s) => `${s} runs` },
   "start.fail": {

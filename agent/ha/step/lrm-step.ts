@@ -4,7 +4,7 @@
  * Invariants, each checked by a property test:
  *
  * - Nothing is started unless all of this holds in the very same view: the Lease is this boot's, under the epoch that it acquired. The partition
- *   is quorate. The objects are fresh, and were read since the Lease was acquired. The watchdog is armed.
+ *   is quorate. The objects are fresh, and were read since the Lease was acquired. For a guest under HA, the watchdog is armed.
  * - When somebody took the Lease and any guest may still run here, the watchdog expires.
  * - A Lease that is missing, or older than before, ends no guest.
  * - The watchdog is closed only when no HA guest runs here, or all are frozen or suspended.
@@ -12,6 +12,7 @@
  */
 
 import { named } from "../../../named.ts";
+import { followBootOrder, startOnBoot } from "./boot.ts";
 import type { Change } from "./change.ts";
 import { beginWork, giveUpMoves } from "./commands.ts";
 import { Draft } from "./draft.ts";
@@ -55,7 +56,9 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   countIdleRounds,
   giveUpMoves,
   giveGuestsUp,
+  followBootOrder,
   (world) => letGo(world) ?? beginWork(world),
+  startOnBoot,
   shutDown,
   reportMode,
 ];

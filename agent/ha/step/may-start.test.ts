@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { ON_BOOT } from "./boot.ts";
 import { type LeaseFact, mayStart, type StartFacts } from "./may-start.ts";
 import { returnWaitsFor } from "./store-return.ts";
 import { runsForCertainOn, type StrayFact } from "./stray.ts";
@@ -33,6 +34,17 @@ describe("a start on the present", () => {
   it("is allowed when all is as its command says, and nobody else runs the guest", () => {
     assert.deepEqual(mayStart(facts()), { allowed: true });
     assert.equal(refusal({ leases: [lease("n1", { beat: { bootId: "b1", milliseconds: 6_000 } })] }), "allowed");
+  });
+
+  it("with the host is for guests without an HAResource, and has all other checks", () => {
+    const onBoot = { command: ON_BOOT, resource: undefined };
+    assert.equal(refusal(onBoot), "allowed");
+    assert.equal(refusal({ command: ON_BOOT }), "CommandChanged");
+    assert.equal(refusal({ ...onBoot, object: { ...object, nodeName: "n2" } }), "WrongNode");
+    assert.equal(
+      refusal({ ...onBoot, leases: [lease("n1"), lease("n2", { guests: new Set(["web"]) })] }),
+      "RunsElsewhere",
+    );
   });
 
   it("is refused without this node's own Lease, as this agent left it", () => {

@@ -2,12 +2,13 @@
  * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with quorum, and then this
  * function decides. If two nodes get this far at the same time, the later one sees the other's Lease.
  */
+import { ON_BOOT } from "./boot.ts";
 import type { Milliseconds } from "./types.ts";
 
 export interface StartFacts {
   readonly guest: string;
   readonly node: string;
-  /** The command that asks for it. */
+  /** The command that asks for it, or `ON_BOOT`. */
   readonly command: string;
   /** This agent's last write to its Lease, made before the other reads. */
   readonly own: {
@@ -56,7 +57,7 @@ export type StartVerdict =
 
 /** Reasons: LeaseMissing, LeaseNotHeld, StoreWentBack, RunsElsewhere, GuestsUnreadable, NotHeardYet, GuestGone, WrongNode, GuestChanged, CommandChanged. */
 export function mayStart(facts: StartFacts): StartVerdict {
-  const { guest, node, object, before, resource } = facts;
+  const { guest, node, object, before } = facts;
   return (
     ownLease(facts) ??
     runsElsewhere(facts) ??
@@ -68,10 +69,14 @@ export function mayStart(facts: StartFacts): StartVerdict {
     (before !== undefined && !isSame(before, object as GuestFact)
       ? no("GuestChanged", `Guest "${guest}" has changed since its start began`)
       : undefined) ??
-    (resource?.state !== "Started" || resource.node !== node || resource.command !== facts.command
-      ? no("CommandChanged", `HAResource "${guest}" no longer asks for this start`)
-      : { allowed: true })
+    notAsked(facts) ?? { allowed: true }
   );
+}
+
+function notAsked({ guest, node, command, resource }: StartFacts): StartVerdict | undefined {
+  if (command === ON_BOOT) return resource && no("CommandChanged", `HAResource "${guest}" decides about its start now`);
+  const asks = resource?.state === "Started" && resource.node === node && resource.command === command;
+  return asks ? undefined : no("CommandChanged", `HAResource "${guest}" no longer asks for this start`);
 }
 
 function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {

@@ -32,6 +32,29 @@ export interface LrmGuestView {
   readonly lock?: string;
 }
 
+/** A guest that is bound to this node, under HA or not. */
+export interface BootGuest {
+  readonly id: string;
+  readonly vmid: number;
+  /** Absent: after all that have one. */
+  readonly order?: number;
+  /** From its start to that of the next guest. */
+  readonly delay: Milliseconds;
+  /** It starts with its host, and has no HAResource. */
+  readonly onBoot: boolean;
+  readonly running: LrmGuestView["running"];
+}
+
+/** The guests that are still to be started in this boot of the host. */
+export interface BootOrder {
+  /** The guests of a turn start together. The first turn is the present one. */
+  readonly turns: readonly (readonly string[])[];
+  /** When the present turn begins, or last made progress. */
+  readonly since: Milliseconds;
+  /** The next turn begins no earlier. */
+  readonly delayUntil: Milliseconds;
+}
+
 /** Work of one guest that the shell runs or has just ended. */
 export interface LrmWork {
   readonly uid: string;
@@ -83,6 +106,8 @@ export interface LrmView {
   readonly unlisted?: boolean;
   /** Guests whose `node` or `target` is this node. */
   readonly guests: Readonly<Record<string, LrmGuestView>>;
+  /** Absent: not known, so the order of this boot is not fixed yet. */
+  readonly bound?: readonly BootGuest[];
   /** HA guests that run on this host, but belong to another node and are not moving here. */
   readonly strays: readonly string[];
   /** The strays that HA has given to no node yet. Nobody is told to stop them. Absent: none. */
@@ -119,6 +144,8 @@ export interface LrmState {
   readonly lastRoundAt: Milliseconds;
   /** Since when the agent tries to arm the watchdog. Absent while it is armed. */
   readonly unarmedSince?: Milliseconds;
+  /** Absent: not fixed yet. The shell keeps it until the host is reset, so that a new agent starts no guest a second time. */
+  readonly boot?: BootOrder;
   /** Guests that were tried in this round. */
   readonly begun: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;

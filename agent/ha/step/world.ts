@@ -19,6 +19,18 @@ export function holdsLease({ view, state }: World): boolean {
   return view.lease.holder === "self" && state.epoch === view.lease.epoch;
 }
 
+/** The host is quorate, holds its Lease, and knows the present objects. Nothing is begun otherwise. */
+export function mayAct(world: World): boolean {
+  const { quorate, storeReadable, unlisted, watchdog } = world.view;
+  return holdsLease(world) && quorate && storeReadable && unlisted !== true && !watchdog.expiring;
+}
+
+/** How much more work may begin now. */
+export function freeWorkers(world: World): number {
+  const running = Object.values(world.view.work).filter((work) => work.outcome === undefined);
+  return Math.max(0, world.parameters.maxWorkers - running.length - begunWork(world).length);
+}
+
 /** The agent has tried to arm the watchdog for so long that starts and answers no longer wait for it. */
 export function armedInVain({ policy, parameters, state, now }: World): boolean {
   const { unarmedSince } = state;

@@ -1,0 +1,106 @@
+/**
+ * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may act for the first time. Guests
+ * that come later, as by a recovery, wait for nobody.
+ *
+ * Guests under HA are only held back here, and started by their commands. Other guests with `onBoot` are started here, once.
+ */
+import { named } from "../../../named.ts";
+import type { Change } from "./change.ts";
+import { lrmEvent } from "./events.ts";
+import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.ts";
+import { freeWorkers, mayAct, type World } from "./world.ts";
+
+/** Stands for the uid of a command, in the start of a guest that is not under HA. */
+export const ON_BOOT = "on-boot";
+
+/** When no guest of a turn has started for so long, the next turn comes. */
+const PATIENCE: Milliseconds = 120_000;
+
+/** A guest is frozen while its host reboots, and a moment longer. */
+const ABOUT_TO_START = new Set<DecidedState | undefined>(["RequestStart", "Started", "Freeze"]);
+
+/** Whether the guest must not be started yet. */
+export function waitsForItsTurn(id: string, { state: { boot }, now }: World): boolean {
+  if (boot === undefined) return false;
+  return boot.turns.slice(now < boot.since ? 0 : 1).some((turn) => turn.includes(id));
+}
+
+/** Fixes the order, and goes from turn to turn. */
+export function followBootOrder(world: World): readonly Change[] {
+  const { state, view, now } = world;
+  const { boot } = state;
+  if (view.bound === undefined || boot?.turns.length === 0) return [];
+  // Time in which nothing can be started is no guest's fault.
+  if (!mayAct(world))
+    return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
+  if (boot === undefined) return [fixOrder(view.bound, world)];
+  return now < boot.since ? [] : goOn(boot, world);
+}
+
+/** Starts the guests of the present turn that are not under HA. They need no watchdog, because nobody starts them elsewhere. */
+export function startOnBoot(world: World): readonly Change[] {
+  const { view, state } = world;
+  if (!mayAct(world) || state.shutdownPlan !== undefined) return [];
+  const ids = (state.boot?.turns[0] ?? [])
+    .filter((id) => {
+      const guest = boundGuest(id, world);
+      const isBusy = named(view.work, id) !== undefined || state.begun.includes(id);
+      return guest?.onBoot === true && guest.running === false && !isBusy && !waitsForItsTurn(id, world);
+    })
+    .slice(0, freeWorkers(world));
+  if (ids.length === 0) return [];
+  return [
+    {
+      events: ids.map((id) => lrmEvent("start.begin", id, {})),
+      effects: ids.map((guest) => ({ type: "start", guest, uid: ON_BOOT })),
+      state: { begun: [...state.begun, ...ids] },
+    },
+  ];
+}
+
+/** Guests of one order share a turn. A guest with a delay ends its turn. */
+function fixOrder(bound: readonly BootGuest[], world: World): Change {
+  const place = ({ order = Number.MAX_SAFE_INTEGER }: BootGuest) => order;
+  const guests = bound.filter(({ id }) => isToStart(id, world)).sort((a, b) => place(a) - place(b) || a.vmid - b.vmid);
+  const turns: string[][] = [];
+  for (const [index, { id, order }] of guests.entries()) {
+    const before = guests[index - 1];
+    if (before === undefined || before.order !== order || before.delay > 0) turns.push([]);
+    turns.at(-1)?.push(id);
+  }
+  const events = turns
+    .slice(1)
+    .flatMap((turn, index) => turn.map((id) => lrmEvent("boot.waits", id, { after: turns[index]?.at(-1) ?? "" })));
+  return { events, state: { boot: { turns, since: world.now, delayUntil: world.now } } };
+}
+
+function goOn(boot: BootOrder, world: World): readonly Change[] {
+  const { now } = world;
+  const [turn = [], ...later] = boot.turns;
+  const left = turn.filter((id) => isToStart(id, world));
+  const isStuck = left.length === turn.length;
+  if (isStuck && now - boot.since < PATIENCE) return [];
+  const delays = turn.map((id) => (hasStarted(id, world) ? (boundGuest(id, world)?.delay ?? 0) : 0));
+  const delayUntil = Math.max(boot.delayUntil, now + Math.max(0, ...delays));
+  if (!isStuck && left.length > 0) return [{ state: { boot: { turns: [left, ...later], since: now, delayUntil } } }];
+  const missed = left.filter((id) => later.length > 0 || boundGuest(id, world)?.onBoot === true);
+  const events = missed.map((id) => lrmEvent("boot.passed-over", id, { seconds: PATIENCE / 1000 }));
+  return [{ events, state: { boot: { turns: later, since: delayUntil, delayUntil } } }];
+}
+
+function isToStart(id: string, world: World): boolean {
+  const guest = boundGuest(id, world);
+  if (guest === undefined || hasStarted(id, world)) return false;
+  if (guest.onBoot) return named(world.view.work, id)?.outcome !== "Failed";
+  return !world.view.disarmed && ABOUT_TO_START.has(named(world.view.guests, id)?.state);
+}
+
+/** A guest has a process some time before its start is complete. */
+function hasStarted(id: string, world: World): boolean {
+  const work = named(world.view.work, id);
+  return work?.action === "start" ? work.outcome === "Ok" : boundGuest(id, world)?.running === true;
+}
+
+function boundGuest(id: string, { view }: World): BootGuest | undefined {
+  return view.bound?.find((guest) => guest.id === id);
+}
