@@ -67,7 +67,8 @@ export async function idle(options: { seconds: number }): Promise<void> {
   }
 }
 
-async function measureCorosync(lab: Lab, seconds: number): Promise<PartUse[]> {
+/** One result for each corosync of the lab. */
+export async function measureCorosync(lab: Lab, seconds: number): Promise<PartUse[]> {
   return measure(labProcesses(lab.name), seconds, (command) =>
     /(^|\/)corosync\0/.test(command) ? "corosync" : undefined,
   );

@@ -1,4 +1,5 @@
 /** `make bench`: measurements as tables. Nothing passes or fails here by how long it took. */
+
 import { parseArgs } from "node:util";
 import { whyNoControlPlane } from "../e2e/controlplane/index.ts";
 import { whyNoLab } from "../e2e/lab/index.ts";
@@ -6,6 +7,7 @@ import { classify, QuorateError } from "../errors.ts";
 import { atRest } from "./at-rest.ts";
 import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";
+import { joins } from "./joins.ts";
 import { LOSSES } from "./losses.ts";
 import { manyClusters } from "./many-clusters.ts";
 import { manyGuests } from "./many-guests.ts";
@@ -30,6 +32,9 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options
   idle             what three hosts without guests cost: processor, memory, processes started (root; minutes)
       --seconds N      measured for so long, several times [20]
+  joins            seconds until the Nth host has joined, and what corosync costs at rest with so many (root; minutes)
+      --hosts N        up to so many [9 here]
+      --seconds N      measured for so long at each size [10 here]
   many-clusters    one controllers process and many clusters on a real kube-apiserver, with agents that are played
       --clusters N     how many [20]; the documented run has 200
       --nodes N        in each [16]
@@ -64,7 +69,7 @@ const { values, positionals } = parseArgs({
     renewal: { type: "string", default: "10" },
     running: { type: "boolean", default: false },
     lost: { type: "string" },
-    hosts: { type: "string", default: "3" },
+    hosts: { type: "string" },
     losses: { type: "string" },
     profile: { type: "string" },
     help: { type: "boolean", short: "h" },
@@ -81,7 +86,7 @@ function count(option: Count, unlessGiven?: number): number {
 
 function losing() {
   const losses = values.losses?.split(",") ?? Object.keys(LOSSES);
-  return { runs: count("runs"), hosts: count("hosts"), losses };
+  return { runs: count("runs"), hosts: count("hosts", 3), losses };
 }
 
 const benches: Readonly<Record<string, () => Promise<void> | void>> = {
@@ -106,6 +111,11 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     const why = whyNoLab();
     if (why === undefined) return idle({ seconds: count("seconds", 20) });
     console.log(`\nidle: not run: ${why}`);
+  },
+  joins: () => {
+    const why = whyNoLab();
+    if (why === undefined) return joins({ hosts: count("hosts", 9), seconds: count("seconds", 10) });
+    console.log(`\njoins: not run: ${why}`);
   },
   "at-rest": () => {
     const why = whyNoControlPlane();

@@ -4,7 +4,14 @@ import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { load, loadAll } from "js-yaml";
 import { systemClock } from "../../clock.ts";
-import type { Cluster, ClusterNode, Guest, HAResource, ReplicationJob } from "../../crds/index.ts";
+import {
+  API_VERSION,
+  type Cluster,
+  type ClusterNode,
+  type Guest,
+  type HAResource,
+  type ReplicationJob,
+} from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
 import { buildImage } from "../image/index.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
@@ -100,6 +107,32 @@ export class Installed {
     return JSON.parse(await this.kubectl(["get", kind, name, "-o", "json"])) as T;
   }
 
+  /** Applies objects of Quorate in the namespace of the examples. */
+  async apply(...objects: readonly Manifest[]): Promise<void> {
+    const documents = objects.map((object) => JSON.stringify({ apiVersion: API_VERSION, ...object }));
+    await this.kubectl(["apply", "-f", "-"], { input: documents.join("\n---\n") });
+  }
+
+  async patch(kind: string, name: string, spec: object): Promise<void> {
+    await this.kubectl(["patch", kind, name, "--type=merge", "-p", JSON.stringify({ spec })]);
+  }
+
+  /** `kubectl quorate` in the namespace of the examples. @returns what it printed */
+  async plugin(...args: readonly string[]): Promise<string> {
+    const options = { env: { KUBECONFIG: this.lab.kubeconfig }, timeout: 120_000 };
+    return (await execa(join(ROOT, "bin/kubectl-quorate"), [...args, "-n", NAMESPACE], options)).stdout;
+  }
+
+  /** Gives hosts to the cluster, and applies their ClusterNodes. Returns at once. */
+  async addNodes(names: readonly string[]): Promise<void> {
+    await this.#assign(names);
+    await this.apply(...names.map((name) => ({ kind: "ClusterNode", metadata: { name } })));
+  }
+
+  async #assign(hosts: readonly string[]): Promise<void> {
+    await this.lab.kubectl(["label", "node", ...hosts, "--overwrite", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
+  }
+
   /** Gives all hosts to the examples, or those that are named, and applies them. @param options.folder of the examples ["examples"] */
   async applyExamples(
     change: (object: Manifest) => Manifest | undefined = (object) => object,
@@ -112,7 +145,7 @@ export class Installed {
       .flatMap((file) => loadAll(readFileSync(join(ROOT, folder, file), "utf8")) as Manifest[])
       .flatMap((object) => change(object) ?? []);
     // Hosts outside of Kubernetes have no Node.
-    await this.lab.kubectl(["label", "node", ...hosts, "--overwrite", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
+    await this.#assign(hosts);
     await this.lab.kubectl(["apply", "-f", "-"], {
       input: objects.map((object) => JSON.stringify(object)).join("\n---\n"),
     });
@@ -212,14 +245,7 @@ export class Installed {
     let mark = "";
     const ask = async () => {
       mark = `${systemClock.elapsedMs()}`;
-      await this.kubectl([
-        "patch",
-        "replicationjob",
-        job,
-        "--type=merge",
-        "-p",
-        JSON.stringify({ spec: { runNow: mark } }),
-      ]);
+      await this.patch("replicationjob", job, { runNow: mark });
     };
     await ask();
     return waitFor(

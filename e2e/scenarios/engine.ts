@@ -20,9 +20,6 @@ export function engineScenarios(scene: () => Scene): void {
     ({ lab, installed, watch } = scene());
   });
 
-  const patch = (kind: string, name: string, spec: object) =>
-    installed.kubectl(["patch", kind, name, "--type=merge", "-p", JSON.stringify({ spec })]);
-
   async function untilState(state: string, deadlineMs = 90_000): Promise<void> {
     await waitFor(
       async () => (await installed.resource()).status?.state === state,
@@ -112,16 +109,16 @@ export function engineScenarios(scene: () => Scene): void {
     } finally {
       for (const each of lab.hosts) await each.run("mv", [`${KERNEL}.away`, KERNEL]);
     }
-    await patch("haresource", "web1", { state: "Disabled" });
+    await installed.patch("haresource", "web1", { state: "Disabled" });
     await untilState("Stopped");
-    await patch("haresource", "web1", { state: "Started" });
+    await installed.patch("haresource", "web1", { state: "Started" });
     await untilRunsOn(undefined);
   });
 
   it("empties a host for maintenance and brings the guest back", async () => {
     const host = await untilRunsOn(undefined);
     const timeline = new Timeline("maintenance");
-    await patch("clusternode", host.name, { availability: "Maintenance" });
+    await installed.patch("clusternode", host.name, { availability: "Maintenance" });
     await waitFor(async () => (await hostOf(installed)) !== host, 90_000, "web1 to leave", { intervalMs: 250 });
     const other = await untilRunsOn(undefined);
     assert.notEqual(other.name, host.name);
@@ -133,7 +130,7 @@ export function engineScenarios(scene: () => Scene): void {
     );
     assert.equal(await processOf(host), "");
     const back = new Timeline("maintenance over");
-    await patch("clusternode", host.name, { availability: "Active" });
+    await installed.patch("clusternode", host.name, { availability: "Active" });
     await untilRunsOn(host);
     back.mark("runs where it was");
     timeline.record();
@@ -144,7 +141,7 @@ export function engineScenarios(scene: () => Scene): void {
     const host = await untilRunsOn(undefined);
     const pid = await processOf(host);
     const disarming = new Timeline("disarm");
-    await patch("cluster", "lab", { ha: { disarm: "Freeze" } });
+    await installed.patch("cluster", "lab", { ha: { disarm: "Freeze" } });
     const armed = async () => condition((await installed.cluster()).status?.conditions, "Armed");
     await waitFor(async () => (await armed()) === "False", 60_000, "the cluster to be disarmed");
     await waitFor(
@@ -161,7 +158,7 @@ export function engineScenarios(scene: () => Scene): void {
     for (const each of lab.hosts) assert.equal(each.isOn(), true, `${each.name} was reset`);
     await installed.untilQuorate(60_000);
     const arming = new Timeline("arm");
-    await patch("cluster", "lab", { ha: { disarm: null } });
+    await installed.patch("cluster", "lab", { ha: { disarm: null } });
     await waitFor(async () => (await armed()) === "True", 60_000, "the cluster to be armed");
     await waitFor(async () => (await host.watchdog()).armed, 60_000, `the watchdog of ${host.name} to be armed`);
     arming.mark("watchdog armed");
@@ -202,7 +199,7 @@ export function engineScenarios(scene: () => Scene): void {
   });
 
   inLongRun("power off, policy Freeze: its guest waits for it", async () => {
-    await patch("cluster", "lab", { ha: { shutdownPolicy: "Freeze" } });
+    await installed.patch("cluster", "lab", { ha: { shutdownPolicy: "Freeze" } });
     const host = await untilRunsOn(undefined);
     await host.shutdown(120_000);
     await systemClock.sleep(45_000);
@@ -217,7 +214,7 @@ export function engineScenarios(scene: () => Scene): void {
   });
 
   inLongRun("reboot, policy Migrate: its guest is moved away before, and comes back", async () => {
-    await patch("cluster", "lab", { ha: { shutdownPolicy: "Migrate" } });
+    await installed.patch("cluster", "lab", { ha: { shutdownPolicy: "Migrate" } });
     const host = await untilRunsOn(undefined);
     const expired = expirations(host);
     const timeline = new Timeline("reboot, Migrate");

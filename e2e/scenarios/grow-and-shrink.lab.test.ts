@@ -1,24 +1,22 @@
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { systemClock } from "../../clock.ts";
 import { findCondition } from "../../crds/index.ts";
-import type { Installed } from "../installed/index.ts";
-import { type Lab, type LabHost, labUp, waitFor, whyNoLab } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 import { untilVotes } from "./lab-corosync.ts";
-import { LONG } from "./scene.ts";
-import { condition, hostOf, installSharedGuest, processOf, SHARED, untilOnline } from "./shared-guest.ts";
+import { addNetwork, moveLink, neverTwo, removeNodes, undisturbed } from "./membership.ts";
+import { sceneOf, unlessLong } from "./scene.ts";
+import { installSharedGuest, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
-import { ProcessWatch, witnessOf } from "./twice.ts";
+import { witnessOf } from "./twice.ts";
 
-const skip =
-  (LONG ? whyNoLab() : "make test-long has seven hosts; controller.api.test.ts and render.host.test.ts join fewer") ??
-  false;
+const skip = unlessLong("controller.api.test.ts and render.host.test.ts join fewer hosts");
 const CONF = "/etc/corosync/corosync.conf";
 const KEY = "/etc/corosync/authkey";
 const STRANGER = "quorate-guest-elsewhere.web9.service";
 const FIRST = ["n1", "n2", "n3"];
 const DEAF_MS = 300_000;
-const WITHOUT_POWER_MS = 60_000;
+const CLOCK_AHEAD = "/run/clock-ahead";
 /** Longer than an agent needs to do what it should not. */
 const REFUSED_MS = 20_000;
 
@@ -47,105 +45,74 @@ const UNFIT: Record<string, { check: string; spoil: (host: LabHost) => Promise<u
     spoil: (host) => host.run("systemd-run", [`--unit=${STRANGER}`, "sleep", "infinity"]),
     mend: (host) => host.run("systemctl", ["stop", STRANGER]),
   },
+  n8: {
+    check: "TimeInSync",
+    spoil: (host) => host.run("touch", [CLOCK_AHEAD]),
+    mend: (host) => host.run("rm", [CLOCK_AHEAD]),
+  },
 };
 
 type Mend = (host: LabHost) => Promise<unknown>;
 
+/** Hosts of a lab share one clock. So their agents are told another time of day while the host has the file `CLOCK_AHEAD`. */
+async function installWithClocks(lab: Lab) {
+  const installed = await installSharedGuest(lab, undefined, { hosts: FIRST });
+  const script = `import { existsSync } from "node:fs";
+    const { now } = Date;
+    let ahead = 0;
+    setInterval(() => { ahead = existsSync("/proc/1/root${CLOCK_AHEAD}") ? 90000 : 0; }, 500).unref();
+    Date.now = () => now() + ahead;`;
+  const agents = ["-n", "quorate-system", "daemonset/quorate-agent"];
+  await lab.kubectl(["set", "env", ...agents, `NODE_OPTIONS=--import=data:text/javascript;base64,${btoa(script)}`]);
+  await lab.kubectl(["rollout", "status", ...agents, "--timeout=240s"], { timeoutMs: 250_000 });
+  return installed;
+}
+
 /** The life of a cluster of real hosts, while a guest runs under HA. */
 describe("a cluster grows, moves and shrinks under a running guest", { skip }, () => {
-  let lab: Lab;
-  let installed: Installed;
-  let watch: ProcessWatch;
+  const scene = sceneOf("grow", installWithClocks, { hosts: 9 });
+  const first = () => FIRST.map((name) => scene().lab.host(name));
 
-  before(async () => {
-    lab = await labUp({ hosts: 7, name: "grow", onReset: { reboot: false, delaySeconds: 0 } });
-    installed = await installSharedGuest(lab, undefined, { hosts: FIRST });
-    watch = new ProcessWatch("grow");
-  });
-  after(async () => {
-    watch?.stop();
-    await lab?.down();
-  });
-
-  const first = () => FIRST.map((name) => lab.host(name));
-
-  function neverTwo(): void {
-    assert.equal(watch.most, 1);
-    assert.equal(witnessOf(lab, SHARED).twice, undefined, "the guest met itself");
-  }
-
-  /** The first three hosts keep their quorum at every moment, and the guest its process. */
-  async function undisturbed(work: () => Promise<void>): Promise<void> {
-    const host = await hostOf(installed);
-    const pid = await processOf(host);
-    const lost = await Promise.all(first().map(quorumLosses));
-    await work();
-    assert.deepEqual(await Promise.all(first().map(quorumLosses)), lost, "a host was without quorum");
-    assert.equal(await processOf(host), pid, "the guest was started anew");
-    for (const each of lab.hosts) assert.equal(each.isOn(), true, `${each.name} was reset`);
-    neverTwo();
-  }
-
-  async function apply(names: readonly string[]): Promise<void> {
-    await lab.kubectl(["label", "node", ...names, "--overwrite", "quorate.dev/cluster-namespace=lab"]);
-    await installed.kubectl(["apply", "-f", "-"], { input: names.map(clusterNode).join("\n---\n") });
-  }
-
-  /** All get their votes, one after the other. */
-  async function untilMembers(names: readonly string[], count: number, timeline: Timeline): Promise<void> {
-    const untilMember = async (name: string) => {
-      const wait = ["wait", `clusternode/${name}`, "--for=condition=Member", "--timeout=300s"];
-      await installed.kubectl(wait, { timeoutMs: 310_000 });
-      timeline.mark(`${name} is a member`);
-    };
-    await Promise.all(names.map(untilMember));
-    for (const host of first()) await untilVotes(host, count);
+  /** Hosts that are not fit stay as they are, with the reason, and join when that is mended. */
+  async function grow(from: number, to: number): Promise<void> {
+    const { lab, installed } = scene();
+    const names = lab.hosts.slice(from, to).map(({ name }) => name);
+    const unfit = Object.entries(UNFIT).filter(([name]) => names.includes(name));
+    const look = () => Promise.all(unfit.map(([name]) => corosyncOf(lab.host(name))));
+    for (const [name, { spoil }] of unfit) await spoil(lab.host(name));
+    const before = await look();
+    await installed.addNodes(names);
+    for (const [name, { check }] of unfit) {
+      const failed = async () =>
+        (await installed.node(name)).status?.prechecks?.some(
+          (each) => each.name === check && !each.passed && each.reason !== "Pending",
+        );
+      await waitFor(failed, 60_000, `${check} of ${name} to fail`, { intervalMs: 1_000 });
+    }
+    await systemClock.sleep(REFUSED_MS);
+    assert.deepEqual(await look(), before);
+    for (const [name, { mend }] of unfit) await mend(lab.host(name));
+    const timeline = new Timeline(`${from} hosts become ${to}`);
+    for (const host of first()) await untilVotes(host, to, 300_000);
     timeline.mark("all votes count");
     timeline.record();
   }
 
-  it("hosts that are not fit stay as they are, with the reason, and join when that is mended", async () => {
-    const names = Object.keys(UNFIT);
-    await undisturbed(async () => {
-      for (const [name, { spoil }] of Object.entries(UNFIT)) await spoil(lab.host(name));
-      const before = await Promise.all(names.map((name) => corosyncOf(lab.host(name))));
-      await apply(names);
-      for (const [name, { check }] of Object.entries(UNFIT)) {
-        const failed = async () =>
-          (await installed.node(name)).status?.prechecks?.some((each) => each.name === check && !each.passed);
-        await waitFor(failed, 60_000, `${check} of ${name} to fail`);
-      }
-      await systemClock.sleep(REFUSED_MS);
-      assert.deepEqual(await Promise.all(names.map((name) => corosyncOf(lab.host(name)))), before);
-      for (const [name, { mend }] of Object.entries(UNFIT)) await mend(lab.host(name));
-      await untilMembers(names, lab.hosts.length, new Timeline("3 hosts become 7"));
-    });
+  it("three hosts become five, once a closed port and a small MTU are mended", async () => {
+    await undisturbed(scene(), FIRST, () => grow(3, 5));
   });
 
   it("both links move to other networks, with traffic on them", async () => {
-    await undisturbed(async () => {
-      for (const host of lab.hosts)
-        for (const link of [0, 1])
-          await host.run("ip", ["addr", "add", `10.7.${link}.${host.number}/24`, "dev", `eth${link}`]);
+    const { lab, installed } = scene();
+    await undisturbed(scene(), FIRST, async () => {
+      await addNetwork(lab, 7);
+      const ping = ["-q", "-i", "0.002", "-s", "1400", "-w", "60"];
       const traffic = Promise.all(
-        [0, 1].map((link) =>
-          lab
-            .host("n2")
-            .run("ping", ["-q", "-i", "0.002", "-s", "1400", "-w", "60", `10.6.${link}.1`], { timeoutMs: 90_000 }),
-        ),
+        [0, 1].map((link) => lab.host("n2").run("ping", [...ping, `10.6.${link}.1`], { timeoutMs: 90_000 })),
       );
       const timeline = new Timeline("links move");
-      const links = [0, 1].map((link) => ({ network: `10.6.${link}.0/24` }));
-      // One at a time: the other carries the traffic.
       for (const link of [0, 1]) {
-        links[link] = { network: `10.7.${link}.0/24` };
-        await installed.kubectl(["patch", "cluster", "lab", "--type=merge", "-p", JSON.stringify({ spec: { links } })]);
-        const moved = async () =>
-          (await Promise.all(lab.hosts.map((host) => linkAddress(host, link)))).every((address, index) =>
-            address.endsWith(` 10.7.${link}.${index + 1}`),
-          );
-        await waitFor(moved, 240_000, `link ${link} to have moved`, { intervalMs: 1_000 });
-        await installed.untilCondition("ConfigInSync", 60_000);
+        await moveLink(installed, link, 7, [...FIRST, "n4", "n5"]);
         timeline.mark(`link ${link} has moved`);
       }
       timeline.record();
@@ -153,12 +120,18 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
     });
   });
 
-  it("seven hosts become three", async () => {
-    await undisturbed(async () => {
-      const timeline = new Timeline("7 hosts become 3");
-      await installed.kubectl(["delete", "clusternode", ...Object.keys(UNFIT), "--timeout=600s"], {
-        timeoutMs: 610_000,
-      });
+  it("five become nine, once another cluster, a guest and a wrong clock are gone", async () => {
+    await undisturbed(scene(), FIRST, () => grow(5, 9));
+  });
+
+  it("nine become three", async () => {
+    const { lab, installed } = scene();
+    await undisturbed(scene(), FIRST, async () => {
+      const timeline = new Timeline("9 hosts become 3");
+      await removeNodes(
+        installed,
+        lab.hosts.slice(FIRST.length).map(({ name }) => name),
+      );
       timeline.mark("all have left");
       timeline.record();
       for (const host of first()) await untilVotes(host, FIRST.length);
@@ -166,6 +139,7 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
   });
 
   it(`two hosts do not hear each other for ${DEAF_MS / 1000} s: one recovery at most, and both are named`, async () => {
+    const { lab, installed } = scene();
     const began = witnessOf(lab, SHARED).boots;
     await lab.host("n1").cut({ from: "n3" });
     const message = async () => findCondition(await installed.cluster(), "TopologySound")?.message ?? "";
@@ -176,47 +150,14 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
     );
     await systemClock.sleep(DEAF_MS);
     await lab.host("n1").heal({ from: "n3" });
-    neverTwo();
+    neverTwo(scene());
     assert.ok(witnessOf(lab, SHARED).boots - began <= 1, "the guest was started more than once");
     for (const host of first()) {
       await host.powerOn();
       await untilOnline(installed, host);
     }
   });
-
-  it("all hosts lose power, and have it again: the guest runs without a command", async () => {
-    await Promise.all(first().map((host) => host.powerOff()));
-    await systemClock.sleep(WITHOUT_POWER_MS);
-    const timeline = new Timeline("power is back");
-    await Promise.all(first().map((host) => host.powerOn()));
-    timeline.mark("hosts have booted");
-    await installed.untilQuorate(180_000);
-    timeline.mark("quorate");
-    await waitFor(async () => (await processOf(await hostOf(installed))) !== "", 180_000, "the guest to run");
-    timeline.mark("guest runs");
-    timeline.record();
-    neverTwo();
-    for (const host of first()) await untilOnline(installed, host);
-    assert.equal(condition((await installed.cluster()).status?.conditions, "Quorate"), "True");
-  });
 });
-
-function clusterNode(name: string): string {
-  return JSON.stringify({ apiVersion: "quorate.dev/v1alpha1", kind: "ClusterNode", metadata: { name } });
-}
-
-/** How often corosync said on this host that it has no quorum. */
-async function quorumLosses(host: LabHost): Promise<number> {
-  const log = await host.output("journalctl", ["-u", "corosync.service", "-o", "cat", "--no-pager"]);
-  return log.split("non-primary component").length - 1;
-}
-
-/** The line of corosync's own map with the host's address on a link. */
-function linkAddress(host: LabHost, link: number): Promise<string> {
-  return host.output("corosync-cmapctl", ["-g", `nodelist.node.${host.number - 1}.ring${link}_addr`], {
-    exitCodes: [0, 1],
-  });
-}
 
 /** What Quorate would change of a host's corosync, and whether it runs. */
 function corosyncOf(host: LabHost): Promise<string> {

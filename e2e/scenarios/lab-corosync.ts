@@ -13,13 +13,13 @@ export async function startCorosync(lab: Lab): Promise<void> {
 }
 
 /** Waits until the host counts so many votes. */
-export async function untilVotes(host: LabHost, count: number): Promise<void> {
+export async function untilVotes(host: LabHost, count: number, deadlineMs = 30_000): Promise<void> {
   const counted = async () => {
     // Exit code 2: not quorate, which is an answer here.
     const { stdout } = await host.run("corosync-quorumtool", ["-s"], { exitCodes: [0, 2], timeoutMs: 5_000 });
     return new RegExp(`^Total votes: +${count}$`, "m").test(stdout);
   };
-  await waitFor(counted, 30_000, `${host.name} to count ${count} votes`);
+  await waitFor(counted, deadlineMs, `${host.name} to count ${count} votes`, { intervalMs: 250 });
 }
 
 /** The section of corosync.conf that names the hosts of a lab, with both links. */
@@ -46,6 +46,7 @@ function configuration(lab: Lab): string {
   crypto_cipher: aes256
   crypto_hash: sha256
   token: 1000
+  max_messages: 30
 }
 ${nodeList(lab)}
 quorum {

@@ -1,6 +1,6 @@
 import { after, before, beforeEach, it } from "node:test";
 import type { Installed } from "../installed/index.ts";
-import { type Lab, labUp } from "../lab/index.ts";
+import { type Lab, labUp, whyNoLab } from "../lab/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
 
@@ -12,7 +12,12 @@ export function inLongRun(name: string, scenario: () => Promise<void>): void {
   if (LONG) it(name, scenario);
 }
 
-/** A lab of three hosts with Quorate and guests. The machine's process table is watched for guests that run twice. */
+/** The option `skip` of a suite that only `make test-long` plays. @param instead what `make test` has of it */
+export function unlessLong(instead: string): string | false {
+  return (LONG ? whyNoLab() : `only make test-long plays it; ${instead}`) ?? false;
+}
+
+/** A lab with Quorate and guests. The machine's process table is watched for guests that run twice. */
 export interface Scene {
   readonly lab: Lab;
   readonly installed: Installed;
@@ -23,11 +28,15 @@ export interface Scene {
  * Sets up one lab for all scenarios of the calling suite. They run one after the other. Each begins with all hosts online, whatever the previous
  * one did.
  */
-export function sceneOf(name: string, install: (lab: Lab) => Promise<Installed>): () => Scene {
+export function sceneOf(
+  name: string,
+  install: (lab: Lab) => Promise<Installed>,
+  options: { hosts: number; services?: boolean } = { hosts: 3 },
+): () => Scene {
   let lab: Lab | undefined;
   let scene: Scene | undefined;
   before(async () => {
-    lab = await labUp({ hosts: 3, name, onReset: { reboot: false, delaySeconds: 0 } });
+    lab = await labUp({ ...options, name, onReset: { reboot: false, delaySeconds: 0 } });
     scene = { lab, installed: await install(lab), watch: new ProcessWatch(name) };
   });
   beforeEach(async () => {

@@ -1,72 +1,81 @@
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import type { Installed } from "../installed/index.ts";
-import { type Lab, labUp, waitFor, whyNoLab } from "../lab/index.ts";
-import { LONG } from "./scene.ts";
-import { hostOf, installSharedGuest, processOf, SHARED, untilOnline } from "./shared-guest.ts";
+import { describe, it } from "node:test";
+import { type Lab, waitFor } from "../lab/index.ts";
+import { withControllersKilled } from "./killed-controllers.ts";
+import { untilVotes } from "./lab-corosync.ts";
+import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";
+import { sceneOf, unlessLong } from "./scene.ts";
+import { hostOf, installSharedGuest, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
-import { ProcessWatch, witnessOf } from "./twice.ts";
 
-const skip =
-  (LONG ? whyNoLab() : "make test-long cuts each of two hosts; real QDevices are tested by qdevice.host.test.ts") ??
-  false;
+const skip = unlessLong("qdevice.host.test.ts has real QDevices");
 const ROUNDS = 10;
-const [QNETD, RELEASE] = ["quorate-qnetd-0", "quorate-system"];
+const PAIR = ["n1", "n2"];
+const QNETD = ["-n", "quorate-system", "pod", "quorate-qnetd-0"];
 
-/** Two hosts, and a third Kubernetes node that is none of the cluster's: corosync-qnetd runs there. */
+async function install(lab: Lab) {
+  const examples = { folder: "examples/two-hosts", hosts: PAIR, values: ["qnetd.enabled=true"] };
+  const installed = await installSharedGuest(lab, undefined, examples);
+  await installed.untilCondition("QDeviceConnected", 120_000);
+  return installed;
+}
+
+/** Two hosts, and two Kubernetes nodes that are none of the cluster's: corosync-qnetd runs on one of those. */
 describe("two hosts with an outside vote", { skip }, () => {
-  let lab: Lab;
-  let installed: Installed;
-  let watch: ProcessWatch;
+  const scene = sceneOf("two-hosts", install, { hosts: 4, services: true });
+  const qnetd = (field: string) => scene().lab.kubectl(["get", ...QNETD, "-o", `jsonpath={${field}}`]);
+  const container = () => qnetd(".status.containerStatuses[?(@.ready==true)].containerID");
 
-  before(async () => {
-    lab = await labUp({ hosts: 3, name: "two-hosts", services: true, onReset: { reboot: false, delaySeconds: 0 } });
-    const examples = { folder: "examples/two-hosts", hosts: ["n1", "n2"], values: ["qnetd.enabled=true"] };
-    installed = await installSharedGuest(lab, undefined, examples);
-    await installed.untilCondition("QDeviceConnected", 120_000);
-    watch = new ProcessWatch("two-hosts");
-  });
-  after(async () => {
-    watch?.stop();
-    await lab?.down();
-  });
-
-  const neverTwo = () => {
-    assert.equal(watch.most, 1);
-    assert.equal(witnessOf(lab, SHARED).twice, undefined, "the guest met itself");
+  const FAULTS: Record<string, (lab: Lab, node: string) => Promise<unknown>> = {
+    "is killed": (lab, node) => lab.host(node).kill("corosync-qnetd"),
+    "loses its pod, with all its files": (lab) => lab.kubectl(["delete", ...QNETD]),
+    "moves to another node": async (lab, node) => {
+      await lab.kubectl(["cordon", node]);
+      await lab.kubectl(["delete", ...QNETD]);
+      await waitFor(async () => !["", node, ...PAIR].includes(await qnetd(".spec.nodeName")), 60_000, "another node");
+      await lab.kubectl(["uncordon", node]);
+    },
   };
+  for (const [what, fault] of Object.entries(FAULTS))
+    it(`corosync-qnetd ${what}: nothing happens to hosts and guests, and its vote comes back`, async () => {
+      const { lab } = scene();
+      await undisturbed(scene(), PAIR, async () => {
+        const before = await container();
+        const timeline = new Timeline(`qnetd ${what}`);
+        await fault(lab, await qnetd(".spec.nodeName"));
+        await waitFor(async () => !["", before].includes(await container()), 60_000, "another corosync-qnetd");
+        for (const name of PAIR) await untilVotes(lab.host(name), 3, 60_000);
+        timeline.mark("its vote is back");
+        timeline.record();
+      });
+    });
+
+  it("the vote is taken out for a change and put back, with the controllers killed at every step", async () => {
+    const { lab, installed } = scene();
+    await undisturbed(scene(), PAIR, async () => {
+      const steps = await withControllersKilled(lab, async () => {
+        await installed.patch("cluster", "lab", { qdevice: { tieBreaker: "Highest" } });
+        await untilRolledOut(installed);
+      });
+      assert.equal(steps, 2);
+      for (const name of PAIR) await untilVotes(lab.host(name), 3, 60_000);
+    });
+  });
 
   it(`each is cut off in turn, ${ROUNDS} times, and the guest goes on on the other`, async () => {
+    const { installed } = scene();
     for (let round = 1; round <= ROUNDS; round++) {
       const host = await hostOf(installed);
       const timeline = new Timeline(`two hosts, cut ${round}`);
       await host.cut();
       await untilRecovered(installed, host, timeline);
       timeline.record();
-      neverTwo();
+      neverTwo(scene());
       await waitFor(() => !host.isOn(), 30_000, `${host.name} to be reset`);
       await host.heal();
       await host.powerOn();
       await untilOnline(installed, host);
       await installed.untilCondition("QDeviceConnected", 60_000);
     }
-  });
-
-  it("without corosync-qnetd nothing happens to hosts and guests, and its vote comes back with it", async () => {
-    const host = await hostOf(installed);
-    const pid = await processOf(host);
-    const uid = () => lab.kubectl(["-n", RELEASE, "get", "pod", QNETD, "-o", "jsonpath={.metadata.uid}"]);
-    const before = await uid();
-    await lab.kubectl(["-n", RELEASE, "delete", "pod", QNETD, "--wait=false"]);
-    await waitFor(async () => (await uid().catch(() => before)) !== before, 60_000, "another corosync-qnetd");
-    await waitFor(
-      async () =>
-        (await host.output("corosync-quorumtool", ["-s"], { exitCodes: [0, 2] })).includes("Total votes:      3"),
-      60_000,
-      "its vote to be back",
-    );
-    assert.equal(await processOf(host), pid);
-    for (const each of lab.hosts) assert.equal(each.isOn(), true, `${each.name} was reset`);
-    neverTwo();
   });
 });

@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { waitFor } from "../lab/index.ts";
+import { withControllersKilled } from "./killed-controllers.ts";
+import { untilVotes } from "./lab-corosync.ts";
+import { addNetwork, moveLink, removeNodes, undisturbed, untilLinkIn, untilRolledOut } from "./membership.ts";
+import { sceneOf, unlessLong } from "./scene.ts";
+import { installSharedGuest, untilOnline } from "./shared-guest.ts";
+import { Timeline } from "./timeline.ts";
+
+const skip = unlessLong("controllers/membership/life.test.ts has the steps without hosts");
+const FIRST = ["n1", "n2", "n3"];
+
+describe("procedures of membership come to their end", { skip }, () => {
+  const scene = sceneOf("procedures", (lab) => installSharedGuest(lab, undefined, { hosts: FIRST }), { hosts: 4 });
+
+  function withKills(what: string, leastSteps: number, procedure: () => Promise<void>): void {
+    it(`${what}, with the controllers killed at every step`, async () => {
+      const { lab, installed } = scene();
+      const timeline = new Timeline(`${what}, controllers killed`);
+      await undisturbed(scene(), FIRST, async () => {
+        const steps = await withControllersKilled(lab, () => procedure().then(() => untilRolledOut(installed)));
+        assert.ok(steps >= leastSteps, `only ${steps} steps`);
+        timeline.mark(`${steps} steps`);
+      });
+      timeline.record();
+    });
+  }
+
+  const keyOf = (name: string) => scene().lab.host(name).output("sha256sum", ["/etc/corosync/authkey"]);
+
+  async function join(): Promise<void> {
+    const { lab, installed } = scene();
+    await installed.addNodes(["n4"]);
+    await untilVotes(lab.host("n1"), 4, 240_000);
+    await untilOnline(installed, lab.host("n4"));
+  }
+
+  async function rotateKey(keyGeneration: number): Promise<void> {
+    const { installed } = scene();
+    const old = await keyOf("n1");
+    await installed.patch("cluster", "lab", { crypto: { keyGeneration } });
+    const isInForce = async () => (await installed.cluster()).status?.config?.keyGeneration === keyGeneration;
+    await waitFor(isInForce, 240_000, "the new key", { intervalMs: 1_000 });
+    assert.notEqual(await keyOf("n1"), old);
+  }
+
+  withKills("a host joins", 3, join);
+  withKills("a link moves", 2, async () => {
+    await addNetwork(scene().lab, 7);
+    await moveLink(scene().installed, 1, 7, [...FIRST, "n4"]);
+  });
+  withKills("a host leaves", 3, () => removeNodes(scene().installed, ["n4"]));
+  withKills("the key is rotated", 2, () => rotateKey(2));
+  withKills("the host that left joins again", 3, async () => {
+    await join();
+    assert.equal((await scene().installed.node("n4")).status?.nodeId, 5);
+    assert.equal(await keyOf("n4"), await keyOf("n1"));
+  });
+
+  it("a host that was away while members, links and the key changed learns all of it", async () => {
+    const { lab, installed } = scene();
+    const [away, others] = [lab.host("n3"), ["n1", "n2"]];
+    await undisturbed(scene(), others, async () => {
+      await addNetwork(lab, 8);
+      const isKnown = async () => JSON.stringify((await installed.node("n3")).status?.addresses).includes("10.8.1.3");
+      await waitFor(isKnown, 60_000, "n3 to report its new addresses", { intervalMs: 1_000 });
+      await away.cut();
+      await untilVotes(lab.host("n1"), 3);
+      await removeNodes(installed, ["n4"]);
+      for (const link of [0, 1]) await moveLink(installed, link, 8, others);
+      await rotateKey(3);
+      const timeline = new Timeline("a host is back that missed all changes");
+      await away.heal();
+      await untilVotes(away, 3, 120_000);
+      timeline.mark("its vote counts");
+      timeline.record();
+      for (const link of [0, 1]) await untilLinkIn(away, link, 8);
+      await untilOnline(installed, away);
+      await untilRolledOut(installed);
+    });
+  });
+
+  it("a host is detached, with the controllers killed at every step, and keeps nothing of the cluster", async () => {
+    const { lab, installed } = scene();
+    const files = () => lab.host("n3").output("ls", ["/etc/corosync"]);
+    await undisturbed(scene(), ["n1", "n2"], async () => {
+      await withControllersKilled(lab, async () => {
+        await installed.patch("clusternode", "n3", { detach: { confirm: "n3" } });
+        const isWiped = async () => !/^(authkey|corosync\.conf)$/m.test(await files());
+        await waitFor(isWiped, 240_000, "n3 to have removed its files", { intervalMs: 1_000 });
+        await untilRolledOut(installed);
+      });
+      await untilVotes(lab.host("n1"), 2);
+    });
+  });
+});
