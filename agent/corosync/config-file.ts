@@ -35,7 +35,7 @@ export interface WantedConfig {
 /**
  * When a host's configuration may change. A partition without quorum changes nothing.
  *
- * - `Quorate` (default): corosync runs and is quorate, or the host has no configuration yet.
+ * - `Quorate` (default): corosync runs and is quorate or among a majority (`isMajorityOf`), or the host has no configuration yet.
  * - `Stopped`: also when corosync does not run. A node that missed changes while it was down needs this: corosync leaves the ring again if its
  *   config_version is lower than that of the members.
  * - `OldKey`: also when corosync runs without quorum, because it has a key from before a rotation and nobody hears it.
@@ -81,7 +81,7 @@ export async function applyConfig(
   }
   const present: PresentConf = isWritten ? { kind: "Own", summary: next } : judgePresentConf(oldText);
   const old = continued(present, next, wanted, keyDiffers, quorum);
-  checkPermit(wanted.permit ?? "Quorate", quorum, oldText !== undefined);
+  checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
   // The members use the key that this host has. With another key, the host would be alone after the next start of corosync.
@@ -136,17 +136,30 @@ function checkWanted(wanted: WantedConfig): ConfSummary {
   return next;
 }
 
-function checkPermit(permit: WritePermit, quorum: Quorum, hasConfig: boolean): void {
+function checkPermit(permit: WritePermit, quorum: Quorum, conf: string | undefined): void {
   if (quorum.state === "NotInstalled")
     throw new QuorateError("CorosyncNotInstalled", `${quorum.message}; corosync 3.1 or later is needed`);
   if (permit === "Override" || permit === "OldKey") return;
-  if (quorum.state === "Running" && quorum.quorate) return;
-  if (quorum.state === "Stopped" && (!hasConfig || permit === "Stopped")) return;
+  if (quorum.state === "Running" && (quorum.quorate || isMajorityOf(conf, quorum.members))) return;
+  if (quorum.state === "Stopped" && (conf === undefined || permit === "Stopped")) return;
   const why = quorum.state === "Running" ? "it is not quorate" : `corosync is ${quorum.state} (${quorum.message})`;
   throw new QuorateError(
     "NodeNotQuorate",
     `corosync.conf is not changed on this node: ${why}. It is changed once the node is quorate; with a majority lost for good, set the Cluster's spec.quorumOverride`,
   );
+}
+
+/**
+ * Whether the members have the majority of the votes in this configuration. Corosync may still deny them quorum while a vote changes: some already
+ * expect it, and its host does not give it yet. That ends only when all have loaded the change.
+ */
+function isMajorityOf(conf: string | undefined, members: readonly { readonly nodeId: number }[]): boolean {
+  const present = judgePresentConf(conf);
+  if (conf === undefined || present.kind !== "Own" || present.summary === undefined) return false;
+  const { nodes, qdevice } = describeConf(readConf(conf));
+  const votesOf = (some: typeof nodes) => some.reduce((sum, { votes }) => sum + votes, 0);
+  const here = nodes.filter(({ nodeId }) => members.some((member) => member.nodeId === nodeId));
+  return 2 * votesOf(here) > votesOf(nodes) + (qdevice?.votes ?? 0);
 }
 
 type Continued = Pick<ConfSummary, "clusterName" | "configVersion">;

@@ -61,13 +61,16 @@ describe("procedures of membership come to their end", { skip }, () => {
   it("a host that was away while members, links and the key changed learns all of it", async () => {
     const { lab, installed } = scene();
     const [away, others] = [lab.host("n3"), ["n1", "n2"]];
-    await undisturbed(scene(), others, async () => {
+    // With no vote to spare, corosync may be without quorum until all have loaded the change of one.
+    await undisturbed(scene(), [], async () => {
       await addNetwork(lab, 8);
       const isKnown = async () => JSON.stringify((await installed.node("n3")).status?.addresses).includes("10.8.1.3");
       await waitFor(isKnown, 60_000, "n3 to report its new addresses", { intervalMs: 1_000 });
       await away.cut();
       await untilVotes(lab.host("n1"), 3);
       await removeNodes(installed, ["n4"]);
+    });
+    await undisturbed(scene(), others, async () => {
       for (const link of [0, 1]) await moveLink(installed, link, 8, others);
       await rotateKey(3);
       const timeline = new Timeline("a host is back that missed all changes");

@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { applyConfig } from "../../agent/corosync/config-file.ts";
+import { needOnlyMajority } from "../../agent/corosync/needed-votes.ts";
+import { readQuorum } from "../../agent/corosync/quorum.ts";
+import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
+import { renderCorosync } from "./render.ts";
+
+function pair(version: number, votesOfSecond: number): string {
+  const nodes = [1, votesOfSecond].map((votes, index) => {
+    const nodeId = index + 1;
+    return { name: `n${nodeId}`, nodeId, votes, addresses: [{ link: 0, address: `10.9.0.${nodeId}` }] };
+  });
+  const times = { tokenMilliseconds: 3000, tokenCoefficientMilliseconds: 125, realtime: false };
+  const links = [{ number: 0, priority: 1 }];
+  return renderCorosync({ clusterName: "pair", cipher: "aes256", hash: "sha256", ...times, links, nodes }, version);
+}
+
+test("the second host gets its vote and gives it up, whichever host loads that first", {
+  skip: ringUnavailable(),
+}, async () => {
+  await using ring = await makeRing({ tokenMilliseconds: 3000 });
+  const nodes = [await ring.addNode(), await ring.addNode()];
+  const untilQuorate = async (total: number) => {
+    const counts = async ({ host }: RingNode) => {
+      const quorum = await readQuorum(host, { timeoutMs: 2000 });
+      await needOnlyMajority(host, quorum);
+      return (
+        quorum.state === "Running" && quorum.quorate && quorum.members.length === 2 && quorum.votes.total === total
+      );
+    };
+    for (const node of nodes)
+      await until(
+        `quorum with ${total} votes`,
+        () => counts(node),
+        () => node.log(),
+      );
+  };
+  for (const node of nodes) {
+    await node.configure(pair(1, 0));
+    node.start();
+  }
+  await untilQuorate(1);
+  let version = 1;
+  for (const order of [nodes, nodes.toReversed()])
+    for (const votes of [1, 0]) {
+      version += 1;
+      for (const { host, id } of order) {
+        const { outcome } = await applyConfig(host, { conf: pair(version, votes), version, nodeId: id });
+        assert.equal(outcome, "Loaded");
+      }
+      await untilQuorate(1 + votes);
+    }
+});
