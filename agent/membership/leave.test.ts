@@ -1,14 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ClusterNode } from "../../crds/index.ts";
 import { isToLeave } from "./leave.ts";
 
-const deleted = { metadata: { name: "n1", deletionTimestamp: "2026-11-21T01:00:00Z" } };
-const there = { metadata: { name: "n1" } };
+const deleted = { metadata: { name: "n1", deletionTimestamp: "2026-11-21T01:00:00Z" }, spec: {} } as ClusterNode;
+const there = { metadata: { name: "n1" }, spec: {} } as ClusterNode;
 
 test("a host leaves when its node alone is deleted, and the members do not know it any more", () => {
   assert.equal(isToLeave(deleted, there, false), true);
   assert.equal(isToLeave(there, there, false), false);
   assert.equal(isToLeave(deleted, there, true), false, "not before the others have let go");
+});
+
+test("so does a host that is detached", () => {
+  const detached = { ...there, spec: { ...there.spec, detach: { confirm: "n1" } } };
+  assert.deepEqual(
+    [true, false].map((admitted) => isToLeave(detached, there, admitted)),
+    [false, true],
+  );
 });
 
 test("whatever goes first, a node that goes with its Cluster or its namespace leaves nothing", () => {
