@@ -123,7 +123,7 @@ describe("the rules of the house", () => {
       only: [
         /^agent\//,
         /^(crds|kube|keeper|corosync-conf)\/index\.ts$/,
-        /^(errors|clock|log|named|corosync-key)\.ts$/,
+        /^(errors|clock|log|named|networks|corosync-key)\.ts$/,
         /^node:/,
         /^(@peculiar\/x509|execa|koffi|reflect-metadata)$/,
       ],

@@ -68,7 +68,7 @@ export class NodeAgent {
    * and a new one must be started. Guests, corosync and the keeper run on afterwards.
    */
   async run(until: AbortSignal): Promise<void> {
-    const { events, reset, caches, corosync, keeper, prechecks, replication } = this.#parts;
+    const { events, reset, caches, corosync, keeper, prechecks, recoveryPoints, replication } = this.#parts;
     const withdrawn = new AbortController();
     const signal = AbortSignal.any([until, withdrawn.signal]);
     const bootId = await this.#options.host.bootId();
@@ -84,6 +84,7 @@ export class NodeAgent {
     prechecks.close();
     await events.stop();
     await replication.close();
+    await recoveryPoints.close();
     await corosync.stop();
     keeper.close();
     await caches.stop();
@@ -92,7 +93,7 @@ export class NodeAgent {
   /** @param withdrawn aborted when a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, corosync, drivers, fencing, keeper, load, membership, prechecks } = this.#parts;
-    const { qdevice, replication, report, shutdown, sleep } = this.#parts;
+    const { qdevice, recoveryPoints, replication, report, shutdown, sleep } = this.#parts;
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
       loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
     return [
@@ -114,6 +115,7 @@ export class NodeAgent {
       every(LOAD_MS, "load", () => load.measure(this.#runningGuests())),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
+      every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.look(signal)),
       every(TRANSFER_MS, "transfer", () => replication.serve()),
     ];
   }

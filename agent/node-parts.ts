@@ -9,6 +9,7 @@ import type { NodeAgentOptions } from "./options.ts";
 import { GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
+import { RecoveryPoints } from "./recovery-points/index.ts";
 import { NodeReplication } from "./replication/index.ts";
 import { ShutdownWatch } from "./shutdown/index.ts";
 import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
@@ -36,6 +37,7 @@ export interface GuestParts {
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
+  readonly recoveryPoints: Pick<RecoveryPoints, "close" | "look">;
   readonly sleep: Pick<SleepWatch, "look">;
 }
 
@@ -71,7 +73,10 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   return { events, reset, caches, corosync, shutdown, keeper, qdevice };
 }
 
-function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, { caches }: HostParts): GuestParts {
+function guestParts(
+  { permit, renewedAt, onChange, ...options }: PartsOptions,
+  { caches, events }: HostParts,
+): GuestParts {
   const { client, clock, host, log, node, namespace, accelerator } = options;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
   const ownerOfUnit = (unit: string) => caches.guestOfUnit(unit);
@@ -124,7 +129,10 @@ function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, {
       ),
     renewedAt,
   });
-  return { storages, drivers, load, guests, replication, owner, sleep };
+  // Branches are made when a copy is received, and when a guest starts from copies.
+  const news = () => [replication.branchesKept, guests.here()];
+  const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
+  return { storages, drivers, load, guests, replication, owner, recoveryPoints, sleep };
 }
 
 function membershipParts(

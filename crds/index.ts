@@ -12,6 +12,7 @@ import type {
   HAResource,
   HARule,
   Migration,
+  RecoveryPoint,
   ReplicationJob,
   ReplicationPolicy,
 } from "./types.ts";
@@ -39,6 +40,7 @@ export {
   AGENT_SIGNER,
   ARMED,
   agentManager,
+  CLOCK_AHEAD,
   COROSYNC_CONFIG,
   DATA_LOSS_ANNOTATION,
   DISARM_AGREED,
@@ -107,6 +109,7 @@ export const REPLICATION_POLICIES: ResourceType<ReplicationPolicy> = namespaced(
   "ReplicationPolicy",
   "replicationpolicies",
 );
+export const RECOVERY_POINTS: ResourceType<RecoveryPoint> = namespaced("RecoveryPoint", "recoverypoints");
 export const HA_POLICIES: ResourceType<HAPolicy> = namespaced("HAPolicy", "hapolicies");
 export const MIGRATIONS: ResourceType<Migration> = namespaced("Migration", "migrations");
 

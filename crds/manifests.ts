@@ -82,6 +82,7 @@ const files = [
   "harule",
   "replicationjob",
   "replicationpolicy",
+  "recoverypoint",
   "hapolicy",
   "migration",
 ] as const;

@@ -58,3 +58,6 @@ export const NOT_CONFIRMED = "NotConfirmed";
 export function agentManager(node: string): string {
   return `quorate-agent-${node}`;
 }
+
+/** Reason of the condition Ready of a ReplicationJob whose last run began in the future. */
+export const CLOCK_AHEAD = "ClockAhead";

@@ -19,7 +19,6 @@ const SOUND: Record<NotYet["kind"], object> = {
   Guest: { ...guest, machine: {}, ...machine },
   Migration: { guestName: "web1", targetNodeName: "n2" },
   ReplicationJob: job,
-  ReplicationPolicy: { guestSelector: {} },
 };
 
 /** Objects that have all of the settings together. */
@@ -28,8 +27,7 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
     "Cluster",
     {
       links: [{ network: "10.6.0.0/24" }],
-      migration: { type: "Insecure", network: "10.8.0.0/24", maxParallel: 2 },
-      storages: [{ name: "b", type: "Btrfs", path: "/srv/b" }],
+      migration: { type: "Insecure", maxParallel: 2 },
     },
   ],
   [
@@ -47,11 +45,9 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
     "ReplicationJob",
     {
       ...job,
-      retention: { source: { grid: "24x1h" }, target: { grid: "24x1h" } },
-      transfer: { type: "Insecure", network: "10.8.0.0/24", compression: "Zstd" },
+      transfer: { type: "Insecure", compression: "Zstd" },
     },
   ],
-  ["ReplicationPolicy", { guestSelector: {}, retention: { source: { grid: "24x1h" }, target: { grid: "24x1h" } } }],
 ];
 
 let controlPlane: ControlPlane;

@@ -3,7 +3,7 @@
  * docs/features.md and the policies are made of this list, which grows shorter with each feature.
  */
 export interface NotYet {
-  readonly kind: "Cluster" | "Guest" | "Migration" | "ReplicationJob" | "ReplicationPolicy";
+  readonly kind: "Cluster" | "Guest" | "Migration" | "ReplicationJob";
   /** In the object; `[]` after a list stands for any of its entries. */
   readonly field: string;
   /** The only value that has no effect. Without it and `but`: any that is set. */
@@ -15,13 +15,10 @@ export interface NotYet {
 }
 
 const ALWAYS_TLS = "data is always sent with mutual TLS";
-const FIRST_LINK = "data always takes the network of the first link";
 
 export const NOT_YET: readonly NotYet[] = [
   { kind: "Cluster", field: "spec.migration.type", value: "Insecure", instead: ALWAYS_TLS },
-  { kind: "Cluster", field: "spec.migration.network", instead: FIRST_LINK },
   { kind: "Cluster", field: "spec.migration.maxParallel", but: 1, instead: "moves are not counted" },
-  { kind: "Cluster", field: "spec.storages[].type", value: "Btrfs", instead: "no guest can have a volume there" },
   { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
   {
     kind: "Guest",
@@ -37,15 +34,10 @@ export const NOT_YET: readonly NotYet[] = [
     instead: "the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate",
   },
   { kind: "Migration", field: "spec.type", value: "Insecure", instead: ALWAYS_TLS },
-  { kind: "Migration", field: "spec.network", instead: FIRST_LINK },
+  { kind: "Migration", field: "spec.network", instead: "data takes the network of the Cluster or of the job" },
   { kind: "Migration", field: "spec.force", instead: "the Migration fails (ForceNotAvailable)" },
-  { kind: "ReplicationJob", field: "spec.retention.source.grid", instead: "use last" },
-  { kind: "ReplicationJob", field: "spec.retention.target.grid", instead: "use last" },
   { kind: "ReplicationJob", field: "spec.transfer.type", value: "Insecure", instead: ALWAYS_TLS },
-  { kind: "ReplicationJob", field: "spec.transfer.network", instead: FIRST_LINK },
   { kind: "ReplicationJob", field: "spec.transfer.compression", value: "Zstd", instead: "nothing is compressed" },
-  { kind: "ReplicationPolicy", field: "spec.retention.source.grid", instead: "use last" },
-  { kind: "ReplicationPolicy", field: "spec.retention.target.grid", instead: "use last" },
 ];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */

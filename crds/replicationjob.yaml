@@ -69,6 +69,16 @@ spec:
           jsonPath: .status.durationSeconds
           priority: 1
           description: Seconds that the last run took.
+        - name: Rate
+          type: integer
+          jsonPath: .status.progress.bytesPerSecond
+          priority: 1
+          description: Bytes that the present run sends in a second.
+        - name: ETA
+          type: integer
+          jsonPath: .status.progress.etaSeconds
+          priority: 1
+          description: Seconds that its present volume will still take.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Failed")].reason
@@ -212,7 +222,7 @@ spec:
                           maxLength: 128
                           description: >-
                             Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            Ignored by this version: use last.
+                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d
@@ -234,7 +244,7 @@ spec:
                           maxLength: 128
                           description: >-
                             Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            Ignored by this version: use last.
+                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d
@@ -242,7 +252,7 @@ spec:
                   title: ReplicationTransfer
                   type: object
                   default: {}
-                  description: How the data is sent. Not used by this version.
+                  description: How the data is sent.
                   properties:
                     type:
                       title: TransferType
@@ -252,7 +262,7 @@ spec:
                     network:
                       type: string
                       maxLength: 49
-                      description: "Network for the data as CIDR. Default: Cluster.spec.migration.network. Not used by this version, which always takes that of the first link."
+                      description: "Network for the data as CIDR. Default: Cluster.spec.migration.network."
                       x-kubernetes-validations:
                         - rule: isCIDR(self)
                           message: not a network; write it as address and prefix length, such as 10.7.0.0/24
@@ -458,7 +468,7 @@ spec:
                     etaSeconds:
                       type: integer
                       format: int64
-                      description: Seconds it will still take. Not set by this version.
+                      description: Seconds that the present volume will still take, where its total is known.
                 log:
                   type: array
                   maxItems: 100

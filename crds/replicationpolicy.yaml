@@ -305,7 +305,7 @@ spec:
                           maxLength: 128
                           description: >-
                             Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            Ignored by this version: use last.
+                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d
@@ -327,7 +327,7 @@ spec:
                           maxLength: 128
                           description: >-
                             Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            Ignored by this version: use last.
+                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d

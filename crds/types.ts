@@ -78,8 +78,15 @@ export interface ClusterSpec {
    */
   guestIds: GuestIdRange;
   /**
-   * How guests and their data move between nodes. Not used by this version: transfers are always mutual TLS over the
-   * first link.
+   * Limits for the replication jobs of each host.
+   */
+  replication: ClusterReplication;
+  /**
+   * For how long what a failover left behind is kept. An event tells of each RecoveryPoint a day before it is discarded.
+   */
+  recoveryPoints: RecoveryPointLimits;
+  /**
+   * How guests and their data move between nodes.
    */
   migration: ClusterMigration;
   /**
@@ -202,7 +209,7 @@ export interface ClusterStorage {
    */
   name: string;
   /**
-   * ZFS: datasets with snapshots and replication. Btrfs: not run by this version. Directory: files, never snapshotted or
+   * ZFS: datasets with snapshots and replication. Btrfs: subvolumes, likewise. Directory: files, never snapshotted or
    * replicated; for content that is shared between nodes or may be lost.
    */
   type: StorageType;
@@ -222,14 +229,13 @@ export interface ClusterStorage {
    */
   shared: boolean;
   /**
-   * Nodes that have this storage. Default: all. The others do not open it. HA chooses nodes without looking at this:
-   * confine guests that use it with an HAGroup whose enforcement is Required.
+   * Nodes that have this storage. Default: all. The others do not open it. HA puts no guest there that needs it.
    */
   nodeNames?: string[];
 }
 
 /**
- * ZFS: datasets with snapshots and replication. Btrfs: not run by this version. Directory: files, never snapshotted or
+ * ZFS: datasets with snapshots and replication. Btrfs: subvolumes, likewise. Directory: files, never snapshotted or
  * replicated; for content that is shared between nodes or may be lost.
  */
 export type StorageType = "ZFS" | "Btrfs" | "Directory";
@@ -251,8 +257,37 @@ export interface GuestIdRange {
 }
 
 /**
- * How guests and their data move between nodes. Not used by this version: transfers are always mutual TLS over the
- * first link.
+ * Limits for the replication jobs of each host.
+ */
+export interface ClusterReplication {
+  /**
+   * Runs that a host sends at once. Default 4. Of the other jobs that are due, the one that has waited longest comes
+   * next.
+   */
+  maxParallelRuns: number;
+  /**
+   * Bytes that a host may send in a second, for all its jobs and moves together, with the unit, for example 50M.
+   * Default: no limit.
+   */
+  hostBandwidth?: string;
+}
+
+/**
+ * For how long what a failover left behind is kept. An event tells of each RecoveryPoint a day before it is discarded.
+ */
+export interface RecoveryPointLimits {
+  /**
+   * A RecoveryPoint is discarded after so many days. Default 14.
+   */
+  maxAgeDays: number;
+  /**
+   * When those of a storage on one node use more of its pool, the oldest are discarded. Default 10.
+   */
+  maxPoolPercent: number;
+}
+
+/**
+ * How guests and their data move between nodes.
  */
 export interface ClusterMigration {
   /**
@@ -261,8 +296,8 @@ export interface ClusterMigration {
    */
   type: TransferType;
   /**
-   * Network for the data of migrations and replication as CIDR; each node needs exactly one address in it. Default: the
-   * network of the first link. Not used by this version, which always takes that of the first link.
+   * Network for the data of migrations and replication as CIDR; each node needs an address in it. Default: a link that
+   * does not carry the traffic of corosync, or any that works.
    */
   network?: string;
   /**
@@ -872,8 +907,8 @@ export interface ClusterNodeSpec {
   removalPolicy: "Drain" | "Force";
   /**
    * Separate this host from the cluster without reinstalling it. For a host that does not answer, you confirm with it
-   * that the host is off. Delete the ClusterNode as well: only then does its agent stop corosync and wipe its files and
-   * keys. Default: absent. Cannot be taken back.
+   * that the host is off. Its agent stops corosync and wipes its files and keys. The ClusterNode stays until you delete
+   * it. Default: absent. Cannot be taken back.
    */
   detach?: NodeDetach;
 }
@@ -976,8 +1011,8 @@ export interface FenceDevice {
 
 /**
  * Separate this host from the cluster without reinstalling it. For a host that does not answer, you confirm with it
- * that the host is off. Delete the ClusterNode as well: only then does its agent stop corosync and wipe its files and
- * keys. Default: absent. Cannot be taken back.
+ * that the host is off. Its agent stops corosync and wipes its files and keys. The ClusterNode stays until you delete
+ * it. Default: absent. Cannot be taken back.
  */
 export interface NodeDetach {
   /**
@@ -1481,7 +1516,7 @@ export interface AgentStatus {
  */
 export interface TransferEndpoint {
   /**
-   * IP address, that of the first link.
+   * IP address, that of the first link. The agent also receives on its other links, and in the networks for copies.
    */
   address?: string;
   /**
@@ -2804,7 +2839,7 @@ export interface ReplicationJobSpec {
    */
   retention: Retention;
   /**
-   * How the data is sent. Not used by this version.
+   * How the data is sent.
    */
   transfer: ReplicationTransfer;
   /**
@@ -2836,14 +2871,14 @@ export interface RetentionPolicy {
    */
   last: number;
   /**
-   * Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none. Ignored by
-   * this version: use last.
+   * Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none. 7x1d keeps
+   * the first snapshot of each of the last 7 days (UTC) that have one.
    */
   grid?: string;
 }
 
 /**
- * How the data is sent. Not used by this version.
+ * How the data is sent.
  */
 export interface ReplicationTransfer {
   /**
@@ -2852,8 +2887,7 @@ export interface ReplicationTransfer {
    */
   type?: TransferType;
   /**
-   * Network for the data as CIDR. Default: Cluster.spec.migration.network. Not used by this version, which always takes
-   * that of the first link.
+   * Network for the data as CIDR. Default: Cluster.spec.migration.network.
    */
   network?: string;
   /**
@@ -3071,7 +3105,7 @@ export interface TransferProgress {
    */
   bytesPerSecond?: number;
   /**
-   * Seconds it will still take. Not set by this version.
+   * Seconds that the present volume will still take, where its total is known.
    */
   etaSeconds?: number;
 }
@@ -3194,6 +3228,160 @@ export interface ReplicationPolicyStatus {
    * the message says when).
    */
   conditions?: Condition[];
+}
+
+/**
+ * Data of one volume that its guest did not go on with, such as what it wrote last on a node that was lost. The agent
+ * of that node makes the object, and makes it again if it is deleted. Only spec.state Discarded and the limits of
+ * Cluster.spec.recoveryPoints destroy data.
+ */
+export interface RecoveryPoint {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "RecoveryPoint";
+  /**
+   * Where the data are, and what is to be done with them.
+   */
+  spec: RecoveryPointSpec;
+  /**
+   * What the node has. Written by its agent.
+   */
+  status?: RecoveryPointStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Where the data are, and what is to be done with them.
+ */
+export interface RecoveryPointSpec {
+  /**
+   * Where the data are. Written by the agent. Cannot change.
+   */
+  location: RecoveryPointLocation;
+  /**
+   * Kept: nothing is done. Inspected: its disk can be read on its node, at status.path. Compared: the same, and
+   * status.difference says what was written. Promoted: it becomes the disk of its guest, which must be stopped on that
+   * node; this is tried once. Discarded: it is destroyed. Default Kept.
+   */
+  state: RecoveryPointState;
+  /**
+   * Automatic: it is discarded by the limits of Cluster.spec.recoveryPoints. Never: only by you. Default Automatic.
+   */
+  expiry: "Automatic" | "Never";
+}
+
+/**
+ * Where the data are. Written by the agent. Cannot change.
+ */
+export interface RecoveryPointLocation {
+  /**
+   * Name of the ClusterNode.
+   */
+  node: string;
+  /**
+   * Name of the storage in the Cluster.
+   */
+  storage: string;
+  /**
+   * Name of the dataset or folder in the storage.
+   */
+  branch: string;
+}
+
+/**
+ * Kept: nothing is done. Inspected: its disk can be read on its node, at status.path. Compared: the same, and
+ * status.difference says what was written. Promoted: it becomes the disk of its guest, which must be stopped on that
+ * node; this is tried once. Discarded: it is destroyed. Default Kept.
+ */
+export type RecoveryPointState = "Kept" | "Inspected" | "Compared" | "Promoted" | "Discarded";
+export const RecoveryPointState = ["Kept", "Inspected", "Compared", "Promoted", "Discarded"] as const;
+
+/**
+ * What the node has. Written by its agent.
+ */
+export interface RecoveryPointStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * The Guest whose data these are. Absent when it is gone.
+   */
+  guestName?: string;
+  /**
+   * The volume of that guest.
+   */
+  volumeName?: string;
+  /**
+   * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
+   * the one from which the guest went on. Replaced: it was the disk of the guest until another RecoveryPoint was
+   * promoted.
+   */
+  cause?: RecoveryPointCause;
+  /**
+   * When it was set apart from its volume.
+   */
+  keptTime?: string;
+  /**
+   * Bytes that only it uses. What it shares with a snapshot does not count.
+   */
+  bytes?: number;
+  /**
+   * When it is discarded, as things are now. Absent when only a person does that.
+   */
+  expiryTime?: string;
+  /**
+   * Its disk on the node, a read-only raw image. Only while it is Inspected or Compared.
+   */
+  path?: string;
+  /**
+   * Likewise, the disk as it was at the last snapshot that it has in common with the guest.
+   */
+  basePath?: string;
+  /**
+   * What differs between path and basePath, in blocks of 4 KiB. Only while it is Compared.
+   */
+  difference?: DiskDifference;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (it is as spec.state asks), Expiring (it is
+   * discarded within a day).
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
+ * the one from which the guest went on. Replaced: it was the disk of the guest until another RecoveryPoint was
+ * promoted.
+ */
+export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "Replaced";
+export const RecoveryPointCause = ["NodeLost", "NewerCopy", "Replaced"] as const;
+
+/**
+ * What differs between path and basePath, in blocks of 4 KiB. Only while it is Compared.
+ */
+export interface DiskDifference {
+  /**
+   * Bytes in all blocks that differ.
+   */
+  bytes: number;
+  /**
+   * The first 100 ranges of such blocks.
+   */
+  ranges: DiskRange[];
+}
+
+/**
+ * One range.
+ */
+export interface DiskRange {
+  /**
+   * Where it begins, in bytes.
+   */
+  offset: number;
+  /**
+   * Its length.
+   */
+  bytes: number;
 }
 
 /**
@@ -3339,7 +3527,7 @@ export interface MigrationSpec {
   type?: TransferType;
   /**
    * Network for the data as CIDR; both nodes need exactly one address in it. Default: Cluster.spec.migration.network.
-   * Not used by this version, which always takes that of the first link.
+   * Not used by this version, which takes that of the job or of the Cluster.
    */
   network?: string;
   /**

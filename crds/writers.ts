@@ -173,6 +173,13 @@ export const WRITERS: readonly Writer[] = [
   { kind: "HAResource", ...POLICIES, owns: [...POLICY_MARKS, "spec"], creates: true, deletes: true },
   { kind: "ReplicationPolicy", ...POLICIES, owns: ["status"] },
   { kind: "HAPolicy", ...POLICIES, owns: ["status"] },
+  {
+    kind: "RecoveryPoint",
+    ...OWN_AGENT,
+    owns: ["status"],
+    creates: true,
+    deletes: true,
+  },
   { kind: "Migration", ...CRM, owns: ["status"], deletes: true },
 ];
 

@@ -92,8 +92,11 @@ async function demo(): Promise<void> {
     if (isPair) await installed.replicate("web1.n2");
     else await installed.untilRunning("web1", 180_000, from.name);
   });
-  say("    What web1 wrote on n1 after the last replication is kept there, until you destroy it:");
-  say(await from.output("sh", ["-c", "zfs list -r -o name,used tank/guests | grep -E 'NAME|kept-'"]));
+  await step("what web1 wrote on n1 after the last replication is kept there", async () => {
+    const [point] = await installed.untilRecoveryPoints(from.name, 1);
+    for (const words of [["recovery-points"], ["recovery-points", "diff", point?.metadata.name ?? ""]])
+      say(`$ kubectl quorate ${words.join(" ")} -n lab\n${await installed.plugin(...words)}`);
+  });
   say(`\n$ ${kubectl} get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
   say(
     `$ ${kubectl} get events -n lab\n${await installed.kubectl(["get", "events", "--sort-by=.metadata.creationTimestamp"])}`,

@@ -1,8 +1,8 @@
 /** The ports between the hosts of a cluster, as rules of nftables. Pure. */
-import { BlockList, isIP } from "node:net";
-import type { Cluster, ClusterNode, RequiredPort } from "../crds/index.ts";
 
-type Family = "ipv4" | "ipv6";
+import { isIP } from "node:net";
+import type { Cluster, ClusterNode, RequiredPort } from "../crds/index.ts";
+import { familyOf, isInNetwork } from "../networks.ts";
 
 export interface FirewallInput {
   readonly cluster: Cluster;
@@ -18,7 +18,10 @@ export interface FirewallInput {
 export function firewallRules({ cluster, nodes, rulesOnly }: FirewallInput): string {
   const { name, namespace } = cluster.metadata;
   const incoming = (cluster.status?.requiredPorts ?? []).filter(({ to }) => to === "nodes" || isNetwork(to));
-  const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly));
+  // One port may be open for several networks.
+  const isLast = (port: RequiredPort) =>
+    incoming.findLast(({ protocol, ports }) => protocol === port.protocol && ports === port.ports) === port;
+  const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly && isLast(port)));
   const without = nodes.filter(({ status }) => (status?.links ?? []).length === 0).map(({ metadata }) => metadata.name);
   const head = [
     `# What the hosts of cluster ${name} (namespace ${namespace}) must let in from each other, by "kubectl quorate firewall".`,
@@ -58,19 +61,18 @@ function addressesIn(from: string, nodes: readonly ClusterNode[]): string[] {
   const all = nodes.flatMap(({ status }) => (status?.links ?? []).flatMap(({ address = "" }) => address));
   const valid = [...new Set(all)].filter((address) => isIP(address) !== 0);
   if (!isNetwork(from)) return valid;
-  const [base = "", bits = ""] = from.split("/");
-  const network = new BlockList();
-  network.addSubnet(base, Number(bits), familyOf(base));
-  return valid.filter((address) => network.check(address, familyOf(address)));
+  const onLinks = valid.filter((address) => isInNetwork(address, from));
+  if (onLinks.length > 0) return onLinks;
+  // A network of its own for copies.
+  const others = nodes.flatMap(({ status }) =>
+    (status?.addresses ?? []).map(({ address }) => address.split("/")[0] ?? ""),
+  );
+  return others.filter((address) => isInNetwork(address, from));
 }
 
 function isNetwork(text = ""): boolean {
   const [base = "", bits = ""] = text.split("/");
   return isIP(base) !== 0 && /^\d{1,3}$/.test(bits);
-}
-
-function familyOf(address: string): Family {
-  return isIP(address) === 6 ? "ipv6" : "ipv4";
 }
 
 function lines(all: readonly string[]): string {

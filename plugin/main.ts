@@ -10,6 +10,7 @@ import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
 import { createMigration, howToCancel, watchMigration } from "./migrate.ts";
 import { printerOn } from "./printer.ts";
+import { addRecoveryPoints } from "./recovery-point-commands.ts";
 import { addReplication } from "./replication-commands.ts";
 import { rotateKey } from "./rotate-key.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
@@ -56,6 +57,7 @@ function program(): Command {
     addRotating,
     addImporting,
     addReplication,
+    addRecoveryPoints,
   ])
     add(top);
   return top;

@@ -123,6 +123,8 @@ function clusterSpec({ cluster, policy }: Scenario): Spec<Cluster> {
         }
       : {}),
     guestIds: { lower: 100, upper: 1_000_000 },
+    recoveryPoints: { maxAgeDays: 14, maxPoolPercent: 10 },
+    replication: { maxParallelRuns: 4 },
     migration: { type: "Secure", maxParallel: 1 },
     ha: {
       shutdownPolicy: (

@@ -161,6 +161,15 @@ describe("the owner of a guest", () => {
     assert.deepEqual(started, ["web1"]);
   });
 
+  it("never replaces a disk and starts the guest at the same time", async () => {
+    using host = new FakeHost();
+    const made = withVolume(owner(host, guest({ lastOn: "n2" }), []), { snapshots: [SNAPSHOT] });
+    await made.whileStopped("web1", () => assert.rejects(made.start("web1", "u1", abort), StartRefused));
+    const starting = made.start("web1", "u1", abort);
+    await assert.rejects(made.whileStopped("web1", assert.fail), { reason: "NotStopped" });
+    await starting;
+  });
+
   it("goes on with disks that it took over before a failed start", async () => {
     using host = new FakeHost();
     const started: string[] = [];

@@ -44,6 +44,9 @@ export interface StartPermit {
   ended(guest: string): void;
 }
 
+/** A run that is aborted ends within seconds. */
+const CLAIM_WITHIN_MS = 60_000;
+
 /**
  * The operations of a node on the guests that it owns: find or make the disks, start, stop, move. A node owns a guest that is bound to it
  * (`status.nodeName`). A guest that is bound elsewhere is never started.
@@ -52,6 +55,8 @@ export class GuestOwner {
   readonly #options: GuestOwnerOptions;
   /** By guest, the uids for which the disks on this host have been checked. */
   readonly #given = new Map<string, string>();
+  /** Guests that are being started, or whose disks are being changed. */
+  readonly #busy = new Set<string>();
 
   constructor(options: GuestOwnerOptions) {
     this.#options = options;
@@ -65,6 +70,31 @@ export class GuestOwner {
    * @throws StartRefused when it may not start at present
    */
   async start(name: string, command: string, signal: AbortSignal): Promise<void> {
+    if (this.#busy.has(name)) throw new StartRefused("Locked", `a disk of Guest "${name}" is being replaced`);
+    this.#busy.add(name);
+    await this.#start(name, command, signal).finally(() => this.#busy.delete(name));
+  }
+
+  /**
+   * Works on the disks of a guest that has no process here. Meanwhile it is neither started, nor moved, nor replicated.
+   * @throws QuorateError NotStopped; GuestNotFound
+   */
+  async whileStopped(name: string, work: () => Promise<void>): Promise<void> {
+    const { node, namespace } = this.#options;
+    const notStopped = () =>
+      new QuorateError("NotStopped", `${name} runs on ${node}; first: kubectl quorate stop ${name}`);
+    if (this.#busy.has(name)) throw notStopped();
+    this.#busy.add(name);
+    try {
+      if (await this.#runsHere(guestDefinition(this.#known(name), namespace))) throw notStopped();
+      const release = await this.#claim(name, node, AbortSignal.timeout(CLAIM_WITHIN_MS));
+      await work().finally(release);
+    } finally {
+      this.#busy.delete(name);
+    }
+  }
+
+  async #start(name: string, command: string, signal: AbortSignal): Promise<void> {
     const permit = this.#options.permit();
     this.#requireAdopted(name);
     const guest = await permit.confirm(name, command);
@@ -215,10 +245,15 @@ export class GuestOwner {
     throw new StartRefused("VmidNotUnique", vmidNotUnique(name, twins));
   }
 
-  #owned(name: string): Guest {
+  #known(name: string): Guest {
     const guest = this.#options.guest(name);
     if (guest === undefined)
       throw new QuorateError("GuestNotFound", `Guest "${name}" is not known on ${this.#options.node} yet`);
+    return guest;
+  }
+
+  #owned(name: string): Guest {
+    const guest = this.#known(name);
     if (guest.status?.nodeName !== this.#options.node) {
       throw new QuorateError(
         "WrongNode",

@@ -484,3 +484,35 @@ describe("a job that is deleted", () => {
     assert.equal(lab.there.has("n2"), false);
   });
 });
+
+describe("which jobs begin", () => {
+  const dueAt = (nextSyncTime: string, targetNodeName: string): ReplicationJob => ({
+    ...job(),
+    metadata: { name: `web1.${targetNodeName}`, namespace: "lab", uid: targetNodeName },
+    status: { jobId: `100-${targetNodeName.slice(1)}`, sourceNodeName: "n1", targetNodeName, nextSyncTime },
+  });
+
+  test("no more than the host's limit, and first the one that has waited longest", async () => {
+    lab.cluster = { ...cluster(), spec: { ...cluster().spec, replication: { maxParallelRuns: 1 } } };
+    lab.job = dueAt("2025-12-31T23:59:00Z", "n2");
+    lab.others = [dueAt("2025-12-31T23:58:00Z", "n3")];
+    await lab.tick();
+    assert.deepEqual([...lab.there.keys()], ["n3"]);
+  });
+
+  test("one whose last try was under a wrong clock, once for each time", async () => {
+    const due = dueAt("2025-12-31T23:59:00Z", "n2");
+    const ready: Condition = {
+      type: "Ready",
+      status: "False",
+      reason: "ClockAhead",
+      message: "",
+      lastTransitionTime: "",
+    };
+    for (let look = 0; look < 3; look++) {
+      lab.job = { ...due, status: { ...due.status, lastAttemptTime: "2036-01-01T00:00:00Z", conditions: [ready] } };
+      await lab.tick();
+    }
+    assert.equal(lab.written.length, 1);
+  });
+});

@@ -3,14 +3,16 @@ import type { Clock } from "../../clock.ts";
 import {
   agentManager,
   bytesOf,
+  CLOCK_AHEAD,
   type Cluster,
+  findCondition,
   type Guest,
   nodeOfDisk,
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
-import { applyStatus, counter, executeApply, identityOf, type KubeClient } from "../../kube/index.ts";
+import { applyStatus, counter, executeApply, gauge, identityOf, type KubeClient } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
 import { type GuestVolume, jobVmid, type StorageDriver } from "../storage/index.ts";
 import {
@@ -71,6 +73,12 @@ const sentBytes = counter("quorate_replication_sent_bytes_total", "Bytes that go
   "replicationjob",
 ]);
 
+const queued = gauge(
+  "quorate_replication_queued_runs",
+  "Jobs of this node that are due, and wait for other runs to end.",
+  ["namespace"],
+);
+
 const REMOVE_AGAIN_MS = 30_000;
 /** If the outcome of a run could not be written, the job runs again after this. */
 const UNWRITTEN_MS = 300_000;
@@ -83,6 +91,8 @@ export class JobRunner {
   readonly #removeAt = new Map<string, number>();
   /** Runs that the caches may not show yet, by the uid of the job. `until`: on the clock's elapsedMs. */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
+  /** The `nextSyncTime` at which each job last began here. */
+  readonly #usedTimes = new Map<string, string | undefined>();
 
   constructor(options: JobRunnerOptions) {
     this.#options = options;
@@ -90,6 +100,7 @@ export class JobRunner {
 
   /** Starts what is due. Called about once a second, and only while this host is quorate. */
   tick(signal: AbortSignal): void {
+    const due: ReplicationJob[] = [];
     for (const job of this.#options.jobs()) {
       const under = this.#running.get(job.metadata.name);
       if (job.metadata.deletionTimestamp !== undefined) {
@@ -99,8 +110,16 @@ export class JobRunner {
       }
       if (under !== undefined) continue;
       if (this.#isOurs(job) && tellsOfAnother(job)) this.#begin(job, () => this.#correct(job));
-      else if (this.#isDue(job)) this.#start(job, signal);
+      else if (this.#isDue(job)) due.push(job);
     }
+    const { cluster, namespace } = this.#options;
+    const limit = cluster()?.spec.replication.maxParallelRuns ?? Number.POSITIVE_INFINITY;
+    let waiting = 0;
+    for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
+      if (this.#running.size < limit) this.#start(job, signal);
+      else waiting += 1;
+    }
+    queued.set({ namespace }, waiting);
   }
 
   #start(job: ReplicationJob, signal: AbortSignal): void {
@@ -112,6 +131,7 @@ export class JobRunner {
     if ((guest.status.volumes ?? []).length === 0) return;
     const release = this.#options.claim(job.spec.guestName);
     if (release === undefined) return;
+    this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
     this.#begin(job, (stop) => this.#run(job, guest, AbortSignal.any([signal, stop])).finally(release));
   }
 
@@ -260,14 +280,15 @@ export class JobRunner {
     const { status, spec } = job;
     if (status === undefined || !this.#isOurs(job)) return false;
     if (targetOf(job) === this.#options.node || this.#isOutdated(job)) return false;
-    if (spec.runNow !== undefined && spec.runNow !== status.observedRunNow) return true;
+    if (isAskedFor(job)) return true;
     if (spec.suspend || status.nextSyncTime === undefined) return false;
     const next = Date.parse(status.nextSyncTime);
+    if (next > this.#options.clock.wallMs()) return false;
+    // The time of a try under a wrong clock says nothing.
+    if (findCondition(job, "Ready")?.reason === CLOCK_AHEAD)
+      return this.#usedTimes.get(job.metadata.name) !== status.nextSyncTime;
     // If `nextSyncTime` is older than the last try, that try has already used it.
-    return (
-      next <= this.#options.clock.wallMs() &&
-      (status.lastAttemptTime === undefined || next > Date.parse(status.lastAttemptTime))
-    );
+    return status.lastAttemptTime === undefined || next > Date.parse(status.lastAttemptTime);
   }
 
   /** The caches do not show the last run of this job yet. */
@@ -361,10 +382,24 @@ export class JobRunner {
   }
 }
 
+function isAskedFor({ spec, status }: ReplicationJob): boolean {
+  return spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
+}
+
+/** A person waits for a run that was asked for, so it comes first. */
+function dueSince(job: ReplicationJob): number {
+  return isAskedFor(job) ? 0 : Date.parse(job.status?.nextSyncTime ?? "");
+}
+
 function sharedId(id: string): string {
   return `two ReplicationJobs of the guest have the id ${id}, so it is not known whose copies are whose; delete one of them`;
 }
 
 function retentionOf({ spec: { retention } }: ReplicationJob): Retention {
-  return { source: Math.max(1, retention.source.last), target: Math.max(1, retention.target.last) };
+  return {
+    source: Math.max(1, retention.source.last),
+    target: Math.max(1, retention.target.last),
+    sourceGrid: retention.source.grid,
+    targetGrid: retention.target.grid,
+  };
 }

@@ -1,14 +1,22 @@
-import { type Guest, isNewestOn } from "../../crds/index.ts";
+import { bytesOf, type Guest, isNewestOn, type ReplicationJob } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { Storages } from "../storage/index.ts";
+import { transferAddresses } from "./addresses.ts";
 import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
 import type { QuiesceLevel } from "./request.ts";
-import { Admission, DEFAULT_PORT, startTransferServer, TransferClient, type TransferServer } from "./transfer/index.ts";
+import {
+  Admission,
+  DEFAULT_PORT,
+  RateLimit,
+  startTransferServer,
+  TransferClient,
+  type TransferServer,
+} from "./transfer/index.ts";
 
 export interface NodeReplicationOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
@@ -21,8 +29,8 @@ export interface NodeReplicationOptions
 /** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
-/** A target that is reached answers within this time. */
-const ANSWERS_WITHIN_MS = 1_500;
+/** A target that is reached answers within this time, also at its second address. */
+const ANSWERS_WITHIN_MS = 2_000;
 /** Afterwards the guest starts elsewhere with an older copy. */
 const LAST_WITHIN_MS = 60_000;
 
@@ -33,6 +41,8 @@ export class NodeReplication {
   readonly #jobs: JobRunner;
   readonly #claimed = new Set<string>();
   #server: TransferServer | undefined;
+  #limit: { readonly bandwidth: string; readonly rate: RateLimit } | undefined;
+  #branchesKept = 0;
   #identityAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: NodeReplicationOptions) {
@@ -89,9 +99,7 @@ export class NodeReplication {
     const { node, storages } = this.#options;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     if (volumes.length === 0) return;
-    const job = this.#options.caches
-      .jobs()
-      .find((each) => each.spec.guestName === guest.metadata.name && targetOf(each) === target);
+    const job = this.#jobTo(target, guest);
     // Ids of nodes begin with 1, so no job has this one.
     const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
     await this.#jobs.runNow({ job: jobId, target, volumes }, guest, await this.#parts(target, guest), signal);
@@ -124,6 +132,20 @@ export class NodeReplication {
     return complete;
   }
 
+  #jobTo(target: string, { metadata }: Guest): ReplicationJob | undefined {
+    return this.#options.caches.jobs().find((job) => job.spec.guestName === metadata.name && targetOf(job) === target);
+  }
+
+  /** All streams of this host share it. */
+  #hostLimit(): RateLimit | undefined {
+    const { caches, clock } = this.#options;
+    const bandwidth = caches.cluster()?.spec.replication.hostBandwidth;
+    if (bandwidth === undefined) return undefined;
+    if (this.#limit?.bandwidth !== bandwidth)
+      this.#limit = { bandwidth, rate: new RateLimit(bytesOf(bandwidth), clock) };
+    return this.#limit.rate;
+  }
+
   async #answers(target: string, guest: Guest): Promise<boolean> {
     const asked = this.#parts(target, guest).then(async (parts) => {
       await parts.target.describe([]);
@@ -132,13 +154,27 @@ export class NodeReplication {
     return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
   }
 
+  /** How often a source has had this agent keep a branch. */
+  get branchesKept(): number {
+    return this.#branchesKept;
+  }
+
   /** The address on which this node receives. Undefined until it does. */
   get endpoint(): { address: string; port: number } | undefined {
     return this.#server === undefined ? undefined : { address: this.#address() ?? "", port: this.#server.port };
   }
 
-  /** Receives, once the node has an address and a certificate for it. */
+  /** Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change. */
   async serve(): Promise<void> {
+    const { caches } = this.#options;
+    await this.#keepServer();
+    const [self, cluster] = [caches.self(), caches.cluster()];
+    const ofJobs = caches.jobs().map(({ spec }) => spec.transfer.network);
+    const networks = new Set([undefined, cluster?.spec.migration.network, ...ofJobs]);
+    await this.#server?.listenOn([...networks].flatMap((network) => transferAddresses(self, cluster, network)));
+  }
+
+  async #keepServer(): Promise<void> {
     const { node, host, clock, log, storages, caches, guests } = this.#options;
     const address = this.#address();
     const now = clock.elapsedMs();
@@ -161,6 +197,7 @@ export class NodeReplication {
       vmidOf: (uid) => admission.vmidOf(uid),
       mayList: async (vmid, from) => admission.mayList(vmid, from),
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
+      onKept: () => this.#branchesKept++,
       log: log.child({ part: "transfer" }),
     });
     log.info({ address, port: this.#server.port }, "transfers are served");
@@ -183,9 +220,15 @@ export class NodeReplication {
     const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
     if (endpoint?.address === undefined) {
       throw new QuorateError(
-        "NetworkUnreachable",
+        "TargetNotReady",
         `the agent of node "${targetName}" has not said where it receives; see ClusterNode "${targetName}"`,
       );
+    }
+    const network = this.#jobTo(targetName, guest)?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
+    const addresses = transferAddresses(caches.node(targetName), caches.cluster(), network);
+    if (addresses.length === 0) {
+      const message = `node "${targetName}" has no address in ${network ?? "the links"}; give it one, or choose another network for copies`;
+      throw new QuorateError("NetworkUnreachable", message);
     }
     const { identity } = await this.#identity.current([]);
     return {
@@ -194,9 +237,10 @@ export class NodeReplication {
       target: new TransferClient(
         {
           node: targetName,
-          address: endpoint.address,
+          addresses,
           ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
           identity,
+          sharedLimit: this.#hostLimit(),
         },
         clock,
       ),

@@ -9,6 +9,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
+import { keptByGrid } from "./grid.ts";
 
 /**
  * Plans how to bring a volume from a source to a target. It only uses the lists of versions of both sides: no I/O, no clock.
@@ -60,6 +61,9 @@ export type ConflictReason =
 export interface Retention {
   readonly source: number;
   readonly target: number;
+  /** What each side keeps beyond that: see `keptByGrid`. */
+  readonly sourceGrid?: string | undefined;
+  readonly targetGrid?: string | undefined;
 }
 
 const ALL: Others = { counts: () => true };
@@ -168,9 +172,10 @@ export function leftovers(
   const own = newer.filter((version) => version.job === job && !isTakenOver(version, source));
   // The base counts as one of the kept versions.
   const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
+  const inGrid = keptByGrid(versionsOfJob(source, job), retention.sourceGrid);
   return own
     .slice(0, Math.max(0, own.length - spared))
-    .filter((version) => !isNeeded(version, source, others))
+    .filter((version) => !inGrid.has(version) && !isNeeded(version, source, others))
     .map(ref);
 }
 
@@ -203,10 +208,11 @@ export function planCleanup(
   const stale = (version: Version) => jobs !== undefined && isAnotherJobs(version, job) && !onSource.has(version.id);
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
+  const inGrid = keptByGrids(job, source, target, retention);
   const removed = (volume: VolumeState, ...old: readonly Version[][]) =>
     old
       .flat()
-      .filter((version) => !isNeeded(version, volume, others))
+      .filter((version) => !inGrid.has(version) && !isNeeded(version, volume, others))
       .map(ref);
   const takenOver = olderOnSource.filter((version) => own(version) && isTakenOver(version, source));
   // The base is on the target as well.
@@ -225,6 +231,31 @@ export function planCleanup(
       olderOnTarget.filter((version) => stale(version) || orphan(version)),
     ),
   };
+}
+
+/**
+ * When a job changes its direction, the history that its grids have kept is on the other side, and cannot be sent any more. So it stays where it is,
+ * for as long as its grid would have kept it.
+ */
+function keptByGrids(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  { sourceGrid, targetGrid }: Retention,
+): ReadonlySet<Version> {
+  const [here, there] = [versionsOfJob(source, job), versionsOfJob(target, job)];
+  const kept = (own: Version[], other: Version[], grid: string | undefined) => [
+    ...keptByGrid(own, grid),
+    ...keptByGrid(
+      [...own, ...other].sort((a, b) => a.createdAt - b.createdAt),
+      grid,
+    ),
+  ];
+  return new Set([...kept(here, there, sourceGrid), ...kept(there, here, targetGrid)]);
+}
+
+function versionsOfJob({ versions }: VolumeState, job: JobId): Version[] {
+  return inOrder(versions).filter((version) => version.job === job);
 }
 
 /**

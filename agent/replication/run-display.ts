@@ -25,7 +25,9 @@ export class RunDisplay {
 
   sent({ bytes, totalBytes, bytesPerSecond }: Progress): void {
     const total = totalBytes === undefined ? {} : { total: totalBytes };
-    this.#progress = { bytes, ...total, bytesPerSecond: Math.round(bytesPerSecond) };
+    const left = (totalBytes ?? 0) - bytes;
+    const eta = left > 0 && bytesPerSecond > 0 ? { etaSeconds: Math.ceil(left / bytesPerSecond) } : {};
+    this.#progress = { bytes, ...total, ...eta, bytesPerSecond: Math.round(bytesPerSecond) };
   }
 
   /** After this resolves, nothing more is written. A late write would replace the outcome. */

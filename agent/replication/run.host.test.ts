@@ -373,7 +373,7 @@ describe("the surroundings", { skip }, () => {
       ...lab.parts(lab.n1, lab.n2),
       target: new TransferClient({
         node: "n2",
-        address: "127.0.0.1",
+        addresses: ["127.0.0.1"],
         port: third.n2.server.port,
         identity: third.n1.identity,
       }),

@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import { QuorateError } from "../../errors.ts";
 import type { Host } from "../host/index.ts";
 
@@ -46,6 +47,21 @@ export async function ensureDiskFile(
   await host.run("mv", ["-n", "-T", "--", partial, disk], { timeoutMs: TIMEOUT_MS });
   await host.run("sync", ["--", directory], { timeoutMs: TIMEOUT_MS });
   return disk;
+}
+
+/** Gives a disk the content of another file, at once or not at all. No guest may have the disk open: it would write into the old file. */
+export async function replaceDiskFile(host: Host, disk: string, source: string): Promise<void> {
+  const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
+  const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
+  try {
+    await run("cp", "--remove-destination", "--sparse=auto", "--reflink=auto", "--", source, partial);
+    await run("sync", "--", partial);
+  } catch (error) {
+    await run("rm", "-f", "--", partial);
+    throw error;
+  }
+  await run("mv", "-T", "--", partial, disk);
+  await run("sync", "--", dirname(disk));
 }
 
 /** Bytes of a regular file (its apparent size), or nothing when there is no such file. Other failures are thrown. */

@@ -1,3 +1,4 @@
+import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Version } from "./version.ts";
@@ -44,6 +45,8 @@ export interface StorageDriver {
   readonly shared: boolean;
   /** Absent when the storage has no versions, or cannot send them. */
   readonly replication?: ReplicationStorage;
+  /** Absent: what `replication` keeps is not shown as RecoveryPoints. */
+  readonly branches?: KeptBranches;
 
   /**
    * Makes the volume when there is none: sparse, of `sizeBytes`, filled from `image` (an absolute path on the host, raw)

@@ -74,10 +74,20 @@ export function checkedJob(job: JobId, vmid: number): JobId {
  */
 export function snapshotName(job: JobId, wallMs: number, taken: ReadonlySet<string>): string {
   for (let ms = wallMs; ; ms += 1000) {
-    const time = `${new Date(ms).toISOString().slice(0, 19).replaceAll("-", "").replaceAll(":", "")}Z`;
-    const name = `quorate-${job}-${time}`;
+    const name = `quorate-${job}-${compactTime(ms)}`;
     if (!taken.has(name)) return name;
   }
+}
+
+/** A time in a name: `20261121T000000Z`. */
+export function compactTime(wallMs: number): string {
+  return `${new Date(wallMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, "")}Z`;
+}
+
+/** The `compactTime` at the end of a name, in milliseconds since the epoch. NaN: there is none. */
+export function timeInName(name: string): number {
+  const [, ...parts] = /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
+  return Date.parse(`${parts.slice(0, 3).join("-")}T${parts.slice(3).join(":")}Z`);
 }
 
 /** The job that made the snapshot, or nothing for a snapshot of the user or of another tool. */
@@ -89,6 +99,22 @@ export function snapshotJob(name: string): JobId | undefined {
 export function makerOf({ vmid }: VolumeId, name: string): JobId | undefined {
   const job = snapshotJob(name);
   return job !== undefined && jobVmid(job) === vmid ? job : undefined;
+}
+
+/** As `makerOf`. @throws QuorateError NotOurs */
+export function checkedMaker(id: VolumeId, name: string): JobId {
+  const maker = makerOf(id, name);
+  if (maker !== undefined) return maker;
+  throw new QuorateError(
+    "NotOurs",
+    `snapshot ${JSON.stringify(name)} was not made by a replication job of guest ${id.vmid}`,
+  );
+}
+
+/** Returns the path of a storage when it is absolute, else throws `InvalidPath` (user). */
+export function checkedPath(storage: string, path: string): string {
+  if (/^\/[^\0\n]*[^/\0\n]$/.test(path) && !path.split("/").includes("..")) return path;
+  throw new QuorateError("InvalidPath", `storage "${storage}": path ${JSON.stringify(path)} is not absolute`);
 }
 
 /** The guest a job belongs to. */

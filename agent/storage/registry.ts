@@ -1,5 +1,6 @@
 import type { ClusterStorage } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
+import { openBtrfs } from "./btrfs/index.ts";
 import { openDirectory } from "./directory/index.ts";
 import type { StorageDriver } from "./driver.ts";
 import { openZfs } from "./zfs/index.ts";
@@ -10,5 +11,9 @@ import { openZfs } from "./zfs/index.ts";
  */
 export type OpenStorage = (host: Host, storage: ClusterStorage) => StorageDriver | undefined;
 
-/** Drivers by `spec.storages[].type`. The API also has Btrfs, which this version does not support. */
-export const STORAGE_DRIVERS: Readonly<Record<string, OpenStorage>> = { ZFS: openZfs, Directory: openDirectory };
+/** Drivers by `spec.storages[].type`. */
+export const STORAGE_DRIVERS: Readonly<Record<string, OpenStorage>> = {
+  ZFS: openZfs,
+  Btrfs: openBtrfs,
+  Directory: openDirectory,
+};

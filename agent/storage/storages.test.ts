@@ -27,14 +27,14 @@ describe("the storages of a cluster on a node", () => {
     using host = new FakeHost();
     const storages = new Storages({ host, node: "n1", cluster: () => cluster });
     assert.deepEqual(
-      ["tank", "nfs"].map((name) => [storages.of(name)?.type, storages.of(name)?.shared]),
+      ["tank", "trees", "nfs"].map((name) => [storages.of(name)?.type, storages.of(name)?.shared]),
       [
         ["ZFS", false],
+        ["Btrfs", false],
         ["Directory", true],
       ],
     );
-    for (const name of ["fast", "half", "trees", "none", "constructor"])
-      assert.equal(storages.of(name), undefined, name);
+    for (const name of ["fast", "half", "none", "constructor"]) assert.equal(storages.of(name), undefined, name);
   });
 
   it("have the guest's volumes that each node has for itself, where this node has the storage or not", () => {

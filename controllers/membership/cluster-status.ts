@@ -6,6 +6,7 @@ import {
   type ClusterNode,
   type ClusterStatus,
   findCondition,
+  type ReplicationJob,
   type RequiredPort,
   STORAGE_IN_USE,
 } from "../../crds/index.ts";
@@ -37,6 +38,9 @@ export const CLUSTER_STATUS_KEYS = [
   "keyRecipient",
 ] as const satisfies (keyof ClusterStatus)[];
 
+/** `status.requiredPorts` has room for so many networks for copies. */
+const TRANSFER_NETWORKS = 16;
+
 export const CLUSTER_CONDITIONS = [
   "Ready",
   "Quorate",
@@ -64,6 +68,7 @@ export type OverrideState = "None" | "Active" | "Expired" | "TooLong";
 export interface ClusterStatusInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
+  readonly jobs: readonly ReplicationJob[];
   readonly published: Published | undefined;
   readonly decision: Decision;
   readonly agreement: Agreement | undefined;
@@ -78,7 +83,7 @@ export interface ClusterStatusInput {
   /** See `QDeviceWish.held`. */
   readonly qdeviceHeld?: string | undefined;
   /** Only while the key is lost. */
-  readonly keyRecipient: string | undefined;
+  readonly keyRecipient?: string | undefined;
   readonly deafPairs: readonly DeafPair[];
   /** RFC 3339. */
   readonly now: string;
@@ -107,7 +112,7 @@ export function clusterStatus(input: ClusterStatusInput): ClusterStatus {
     nodes: { total: nodes.length, online: online.length, summary: `${online.length}/${nodes.length}` },
     ...(timings?.timings === undefined ? {} : { timings: timings.timings }),
     ...(decision.step === "Stable" ? {} : { rollout: rolloutStatus(decision, published, existing?.rollout, now) }),
-    requiredPorts: requiredPorts(cluster, nodes, config?.qdevice),
+    requiredPorts: requiredPorts(cluster, nodes, input.jobs, config?.qdevice),
     ...(qdevice === undefined ? {} : { qdevice }),
     ...(input.keyRecipient === undefined ? {} : { keyRecipient: input.keyRecipient }),
     conditions: conditionsOf(findings, existing?.conditions, generation, now),
@@ -343,6 +348,7 @@ function rolloutStatus(
 function requiredPorts(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
+  jobs: readonly ReplicationJob[],
   device: CorosyncConfig["qdevice"],
 ): RequiredPort[] {
   const ports: RequiredPort[] = cluster.spec.links.map(({ number, network }, index) => {
@@ -358,26 +364,22 @@ function requiredPorts(
   });
   if (device !== undefined)
     ports.push({ protocol: "TCP", ports: String(device.port), from: "nodes", to: device.host, purpose: "QDevice" });
-  const where = firstNetwork(cluster) ?? "nodes";
+  const networks = [cluster.spec.migration, ...jobs.map(({ spec }) => spec.transfer)].flatMap(
+    ({ network }) => network ?? [],
+  );
+  const places = [...[...new Set(networks)].sort().slice(0, TRANSFER_NETWORKS), "nodes"];
   const transfer = new Set(
     nodes.map(({ status }) => status?.agent?.transferEndpoint?.port).filter((port) => port !== undefined),
   );
   for (const port of [...transfer].sort((a, b) => a - b)) {
-    ports.push({
-      protocol: "TCP",
-      ports: String(port),
-      from: where,
-      to: where,
-      purpose: "agents: replication and migration",
-    });
+    for (const where of places)
+      ports.push({
+        protocol: "TCP",
+        ports: String(port),
+        from: where,
+        to: where,
+        purpose: "agents: replication and migration",
+      });
   }
   return ports;
-}
-
-/** The network of the lowest link, on which agents receive data. Undefined when each node gives its own address. */
-function firstNetwork({ spec: { links } }: Cluster): string | undefined {
-  const [first] = links
-    .map(({ number, network }, index) => ({ number: number ?? index, network }))
-    .toSorted((a, b) => a.number - b.number);
-  return first?.network;
 }

@@ -134,10 +134,10 @@ describe("a settled cluster", () => {
     const { requiredPorts } = planMembership(settled({ nodes })).clusterStatuses.get("lab") ?? {};
     assert.deepEqual(
       requiredPorts?.map(({ protocol, ports, from }) => `${protocol} ${ports} ${from}`),
-      ["UDP 5405 10.6.0.0/24", "UDP 5406 10.6.1.0/24", "TCP 7474 10.6.0.0/24"],
+      ["UDP 5405 10.6.0.0/24", "UDP 5406 10.6.1.0/24", "TCP 7474 nodes"],
     );
   });
-  test("shows the port of the agents in the network where they receive: that of the lowest link", () => {
+  test("shows the port of the agents where they receive: in the network for copies, and on all links", () => {
     const links = [
       { number: 4, network: "10.6.1.0/24" },
       { number: 2, network: "10.6.0.0/24" },
@@ -149,7 +149,10 @@ describe("a settled cluster", () => {
     const { requiredPorts } = planMembership(settled({ clusters, nodes })).clusterStatuses.get("lab") ?? {};
     assert.deepEqual(
       requiredPorts?.filter(({ protocol }) => protocol === "TCP").map(({ from, to }) => [from, to]),
-      [["10.6.0.0/24", "10.6.0.0/24"]],
+      [
+        ["10.7.0.0/24", "10.7.0.0/24"],
+        ["nodes", "nodes"],
+      ],
     );
   });
   test("keeps the time of a condition that did not change, and stamps one that did", () => {

@@ -126,8 +126,8 @@ export function planMembership(view: View): Plan {
     [
       cluster.metadata.name,
       clusterStatus({
+        ...view,
         cluster,
-        nodes: view.nodes,
         published,
         decision,
         agreement,
@@ -138,8 +138,6 @@ export function planMembership(view: View): Plan {
         override,
         adoption,
         qdeviceHeld: output.desired.qdevice?.held,
-        keyRecipient: view.keyRecipient,
-        deafPairs: view.deafPairs,
         now,
       }),
     ],

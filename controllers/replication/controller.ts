@@ -26,6 +26,7 @@ import {
 } from "../runtime/index.ts";
 import { decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
 import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
+import { AHEAD_LOOK_MS, isInFuture } from "./wrong-clock.ts";
 
 export interface ReplicationFacts {
   /** Objects that may have been deleted together with a deleted job, read from the API server, by the job's name. */
@@ -71,7 +72,7 @@ export function planReplication(
   const view: JobsView = { cluster, nodes, guests, jobs, wallMs };
   if (facts.surroundings === undefined && jobs.some((job) => mayBeAlone(job, view))) return { needs: ["surroundings"] };
 
-  const lookAgain: number[] = [];
+  const lookAgain = jobs.some(({ status }) => isInFuture(status?.lastAttemptTime, wallMs)) ? [AHEAD_LOOK_MS] : [];
   const brought = jobs.map((job) =>
     attempt(() => {
       const { work, lookAgainMs } = bring(job, view, facts.surroundings?.get(job.metadata.name));

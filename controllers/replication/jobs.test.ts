@@ -304,3 +304,27 @@ describe("the id of a job", () => {
     assert.equal(decide(job(), { nodes }).status.jobId, undefined);
   });
 });
+
+describe("a job does not wait for nothing", () => {
+  const failed = (lastAttemptTime: string, reason: string, failCount = 1) =>
+    decide(job({ lastAttemptTime, failCount, lastRun: { outcome: "Failed", reason } })).status.nextSyncTime;
+
+  test("it is tried at once when its target is back, and again while that does not receive yet", () => {
+    assert.equal(failed("2026-11-20T23:59:00Z", "NetworkUnreachable", 9), created);
+    assert.equal(failed("2026-11-21T00:00:01Z", "NetworkUnreachable", 10), "2026-11-21T00:00:06Z");
+    assert.equal(failed("2026-11-21T00:01:00Z", "NetworkUnreachable", 11), "2026-11-21T00:31:00Z");
+  });
+
+  test("a target that does not know enough yet is waited for in seconds, but not for ever", () => {
+    assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner"), "2026-11-21T00:05:05Z");
+    assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner", 7), "2026-11-21T00:35:00Z");
+    assert.equal(failed("2026-11-21T00:05:00Z", "NoSpace"), "2026-11-21T00:10:00Z");
+  });
+
+  test("a try in the future counts as now, and the condition says whose clock is ahead", () => {
+    const lastAttemptTime = "2036-01-01T00:00:00Z";
+    assert.equal(decide(job({ lastAttemptTime })).status.nextSyncTime, "2026-11-21T00:15:00Z");
+    assert.equal(failed(lastAttemptTime, "NoSpace"), "2026-11-21T00:15:00Z");
+    assert.match(ready(job({ lastAttemptTime })), /^False ClockAhead: .*the clock of n1 is ahead/);
+  });
+});

@@ -1,8 +1,12 @@
 /** Decides the status of each replication job, from the objects of its namespace. Pure. */
+
 import {
   byAge,
+  CLOCK_AHEAD,
   type Cluster,
   type ClusterNode,
+  type Condition,
+  findCondition,
   type Guest,
   type ReplicationJob,
   type ReplicationJobStatus,
@@ -15,6 +19,7 @@ import { parseSchedule, type Schedule } from "./calendar-grammar.ts";
 import { planJob, type SkipReason } from "./planner.ts";
 import { COPIES_UNWANTED, copiesUnwanted } from "./removal.ts";
 import { delayOf } from "./spread.ts";
+import { AHEAD_LOOK_MS, isInFuture } from "./wrong-clock.ts";
 
 export interface JobsView {
   readonly cluster: Cluster | undefined;
@@ -165,7 +170,8 @@ function scheduled(
   view: JobsView,
   refuse: (reason: string, message: string) => Verdict,
 ): Verdict {
-  const failCount = status?.failCount ?? 0;
+  const isAhead = isInFuture(status?.lastAttemptTime, view.wallMs);
+  const failCount = isAhead ? 0 : (status?.failCount ?? 0);
   const plan = planJob(
     {
       id: status?.jobId ?? metadata.name,
@@ -175,8 +181,10 @@ function scheduled(
       timeZone: spec.timeZone,
       suspended: spec.suspend,
       removing: false,
-      lastAttemptTime: seconds(status?.lastAttemptTime),
+      lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_LOOK_MS) / 1000) : seconds(status?.lastAttemptTime),
       failCount,
+      failure: status?.lastRun?.reason,
+      targetSince: seconds(agentReady(view, target)?.lastTransitionTime),
     },
     (name) => isOnline(view, name),
   );
@@ -196,7 +204,7 @@ function scheduled(
     return refuse(plan.skip, says[plan.skip]);
   }
   // A new job is due at once. Its next run is shown as the time when it was made.
-  const isScheduled = failCount === 0 && status?.lastAttemptTime !== undefined;
+  const isScheduled = failCount === 0 && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
   const nextSyncTime = Math.max(plan.runAt + delay, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {
@@ -204,6 +212,10 @@ function scheduled(
       nextSyncTime,
       ...refuse("SourceOffline", `the agent of ${source}, which sends, is not there; look at ClusterNode "${source}"`),
     };
+  }
+  if (isAhead) {
+    const message = `its last run began at ${status?.lastAttemptTime}, so the clock of ${source} is ahead of that of the controllers, or was; the schedule goes on, and the age of the copy is not known`;
+    return { nextSyncTime, ...refuse(CLOCK_AHEAD, message) };
   }
   if (failCount > 0)
     return {
@@ -273,9 +285,15 @@ export function readSchedule(
 }
 
 /** A node whose agent works; whether it is a member matters to guests, not to copies. */
-function isOnline({ nodes }: JobsView, name: string): boolean {
-  const node = nodes.find(({ metadata }) => metadata.name === name);
-  return node?.status?.conditions?.some(({ type, status }) => type === "AgentReady" && status === "True") ?? false;
+function isOnline(view: JobsView, name: string): boolean {
+  return agentReady(view, name)?.status === "True";
+}
+
+function agentReady({ nodes }: JobsView, name: string): Condition | undefined {
+  return findCondition(
+    nodes.find(({ metadata }) => metadata.name === name),
+    "AgentReady",
+  );
 }
 
 /** The state belongs to the agent that runs the job, except that only the controller sees a job suspended or new. */

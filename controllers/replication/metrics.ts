@@ -2,6 +2,7 @@ import type { Clock } from "../../clock.ts";
 import type { ReplicationJob } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 import { lateFrom } from "./lateness.ts";
+import { isInFuture } from "./wrong-clock.ts";
 
 export interface ShownJobs {
   readonly jobs: () => readonly ReplicationJob[];
@@ -47,7 +48,9 @@ gauge(
   "Age of the data that the target of a job has.",
   LABELS,
   ofJobs(({ status }, now) =>
-    status?.lastSyncTime === undefined ? undefined : Math.max(0, now - Date.parse(status.lastSyncTime) / 1000),
+    status?.lastSyncTime === undefined || isInFuture(status.lastSyncTime, now * 1000)
+      ? undefined
+      : Math.max(0, now - Date.parse(status.lastSyncTime) / 1000),
   ),
 );
 gauge(

@@ -19,6 +19,10 @@ export interface Job {
   lastAttemptTime: number;
   /** Failed runs since the last good one. */
   failCount: number;
+  /** Why the last run failed. */
+  failure?: string | undefined;
+  /** Since when the agent of the target is there. */
+  targetSince?: number;
 }
 
 export type SkipReason = "GuestNotFound" | "TargetIsSource" | "Suspended" | "TargetOffline" | "NeverFires";
@@ -38,12 +42,37 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.suspended) return { skip: "Suspended" };
   if (job.target === job.guest.node) return { skip: "TargetIsSource" };
   if (job.failCount > 0) {
-    return online(job.target)
-      ? { runAt: job.lastAttemptTime + retryDelaySeconds(job.failCount) }
-      : { skip: "TargetOffline" };
+    return online(job.target) ? { runAt: retryAt(job) } : { skip: "TargetOffline" };
   }
   const runAt = nextRun(job.schedule, job.lastAttemptTime, job.timeZone);
   return runAt === undefined ? { skip: "NeverFires" } : { runAt };
+}
+
+/** The target did not know yet what the source knows, or was busy for a moment. */
+const PASSING = new Set([
+  "TargetNotReady",
+  "GuestNotFound",
+  "NotOwner",
+  "NotAMember",
+  "RanHereLast",
+  "GuestRuns",
+  "OutOfTouch",
+  "NoAuthority",
+  "Locked",
+  "Aborted",
+]);
+const QUICK_TRIES = 6;
+const QUICK_SECONDS = 5;
+/** An agent that is back may need so long until it receives. */
+const SETTLES_SECONDS = 30;
+
+/** The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by itself within seconds. */
+function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity }: Job): number {
+  if (lastAttemptTime < targetSince) return targetSince;
+  if (failure === "NetworkUnreachable" && lastAttemptTime < targetSince + SETTLES_SECONDS)
+    return lastAttemptTime + QUICK_SECONDS;
+  const isPassing = PASSING.has(failure) && failCount <= QUICK_TRIES;
+  return lastAttemptTime + (isPassing ? failCount * QUICK_SECONDS : retryDelaySeconds(failCount));
 }
 
 export function retryDelaySeconds(failCount: number): number {

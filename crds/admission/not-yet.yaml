@@ -19,12 +19,8 @@ spec:
   validations:
     - expression: '!(object.spec.?migration.?type.orValue('''') == ''Insecure'')'
       message: 'spec.migration.type: Insecure has no effect in this version: data is always sent with mutual TLS'
-    - expression: '!(object.spec.?migration.?network.hasValue())'
-      message: 'spec.migration.network has no effect in this version: data always takes the network of the first link'
     - expression: '!(object.spec.?migration.?maxParallel.orValue(1) != 1)'
       message: 'spec.migration.maxParallel has no effect in this version: moves are not counted'
-    - expression: '!(object.spec.?storages.orValue([]).exists(each, each.?type.orValue('''') == ''Btrfs''))'
-      message: 'spec.storages[].type: Btrfs has no effect in this version: no guest can have a volume there'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -94,7 +90,7 @@ spec:
     - expression: '!(object.spec.?type.orValue('''') == ''Insecure'')'
       message: 'spec.type: Insecure has no effect in this version: data is always sent with mutual TLS'
     - expression: '!(object.spec.?network.hasValue())'
-      message: 'spec.network has no effect in this version: data always takes the network of the first link'
+      message: 'spec.network has no effect in this version: data takes the network of the Cluster or of the job'
     - expression: '!(object.spec.?force.hasValue())'
       message: 'spec.force has no effect in this version: the Migration fails (ForceNotAvailable)'
 ---
@@ -126,14 +122,8 @@ spec:
         resources:
           - replicationjobs
   validations:
-    - expression: '!(object.spec.?retention.?source.?grid.hasValue())'
-      message: 'spec.retention.source.grid has no effect in this version: use last'
-    - expression: '!(object.spec.?retention.?target.?grid.hasValue())'
-      message: 'spec.retention.target.grid has no effect in this version: use last'
     - expression: '!(object.spec.?transfer.?type.orValue('''') == ''Insecure'')'
       message: 'spec.transfer.type: Insecure has no effect in this version: data is always sent with mutual TLS'
-    - expression: '!(object.spec.?transfer.?network.hasValue())'
-      message: 'spec.transfer.network has no effect in this version: data always takes the network of the first link'
     - expression: '!(object.spec.?transfer.?compression.orValue('''') == ''Zstd'')'
       message: 'spec.transfer.compression: Zstd has no effect in this version: nothing is compressed'
 ---
@@ -143,39 +133,6 @@ metadata:
   name: quorate-not-yet-replicationjob
 spec:
   policyName: quorate-not-yet-replicationjob
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: quorate-not-yet-replicationpolicy
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - replicationpolicies
-  validations:
-    - expression: '!(object.spec.?retention.?source.?grid.hasValue())'
-      message: 'spec.retention.source.grid has no effect in this version: use last'
-    - expression: '!(object.spec.?retention.?target.?grid.hasValue())'
-      message: 'spec.retention.target.grid has no effect in this version: use last'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-not-yet-replicationpolicy
-spec:
-  policyName: quorate-not-yet-replicationpolicy
   validationActions:
     - Warn
     - Audit

@@ -2846,3 +2846,15 @@
     spec: { guestSelector: {}, groupName: "first two" }
   error: |-
     The HAPolicy "default" is invalid: spec.groupName: Invalid value: "first two": not the name of an HAGroup; write it as kubectl get hagroups shows it, such as fast-nodes
+
+- name: a RecoveryPoint that is pointed at other data
+  before:
+    kind: RecoveryPoint
+    metadata: { name: old }
+    spec: { location: { node: n1, storage: tank, branch: kept-vm-100-root-20261121T000000Z } }
+  manifest:
+    kind: RecoveryPoint
+    metadata: { name: old }
+    spec: { location: { node: n2, storage: tank, branch: kept-vm-100-root-20261121T000000Z } }
+  error: |-
+    The RecoveryPoint "old" is invalid: spec.location: Forbidden: a RecoveryPoint stays where it was made; change only spec.state and spec.expiry

@@ -10,6 +10,7 @@ import {
   type ClusterNode,
   type Guest,
   type HAResource,
+  type RecoveryPoint,
   type ReplicationJob,
 } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
@@ -200,6 +201,18 @@ export class Installed {
   }
   job(name: string): Promise<ReplicationJob> {
     return this.get("replicationjob", name);
+  }
+
+  /** Waits until the node has at least so many, and its agent has described them. */
+  untilRecoveryPoints(node: string, count: number): Promise<RecoveryPoint[]> {
+    const found = async () => {
+      const { items } = JSON.parse(await this.kubectl(["get", "recoverypoints", "-o", "json"])) as {
+        items: RecoveryPoint[];
+      };
+      const here = items.filter(({ spec, status }) => spec.location.node === node && status !== undefined);
+      return here.length >= count && here;
+    };
+    return waitFor(found, 60_000, `${count} RecoveryPoints`, { intervalMs: 500 });
   }
 
   /** Waits until the guest runs under HA, on `node` when given, and its console answers. @returns the node. */

@@ -64,6 +64,8 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     timeline.record();
     assert.equal(await installed.inGuest(home, "web1", "cat /data/note", 90_000), "second");
     assert.match(await home.output("zfs", ["list", "-H", "-o", "name"]), /\/kept-vm-\d+-/);
+    const point = (await installed.untilRecoveryPoints(home.name, 1))[0]?.metadata.name ?? "";
+    assert.match(await installed.plugin("recovery-points", "diff", point), /^[1-9]\S* [KM]iB were changed/);
   });
 
   it("is uninstalled by helm: the guest runs on, and no host is reset", async () => {

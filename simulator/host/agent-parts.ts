@@ -96,6 +96,7 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
       close: async () => undefined,
       endpoint: undefined,
     },
+    recoveryPoints: { look: async () => undefined, close: async () => undefined },
     sleep: { look: async () => undefined },
   };
 }

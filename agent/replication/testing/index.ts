@@ -65,7 +65,12 @@ export class TestNodes implements AsyncDisposable {
   }
 
   client(from: TestNode, to: TestNode): TransferClient {
-    return new TransferClient({ node: to.name, address: "127.0.0.1", port: to.server.port, identity: from.identity });
+    return new TransferClient({
+      node: to.name,
+      addresses: ["127.0.0.1"],
+      port: to.server.port,
+      identity: from.identity,
+    });
   }
 
   /** What a run from one node to the other needs; nothing is recorded. */

@@ -18,7 +18,7 @@ const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/gu
 await replicate(order.request, {
   host,
   storage: () => storage,
-  target: new TransferClient({ node: "n2", address: "127.0.0.1", port: order.port, identity: order.identity }),
+  target: new TransferClient({ node: "n2", addresses: ["127.0.0.1"], port: order.port, identity: order.identity }),
   quiesce: async () => async () => {},
   record: async () => {},
 });

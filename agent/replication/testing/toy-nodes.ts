@@ -74,7 +74,7 @@ export class ToyNodes implements AsyncDisposable {
     return {
       host: localHost(),
       storage: (name) => (name === "toys" ? from.storage : undefined),
-      target: new TransferClient({ node: to.name, address: "127.0.0.1", port, identity: from.identity }),
+      target: new TransferClient({ node: to.name, addresses: ["127.0.0.1"], port, identity: from.identity }),
       quiesce: async () => async () => {},
       record: async () => {},
     };

@@ -31,6 +31,8 @@ export interface ServedVolumes {
    * neither owns nor runs it. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
+  /** A branch was kept. */
+  readonly onKept?: () => void;
   readonly log: Logger;
   readonly clock?: Clock;
 }
@@ -90,6 +92,7 @@ export async function answer(
         { volume: volumeName(volume), job, kept },
         "the disk here had data that the source lacks: they are kept beside it",
       );
+      options.onKept?.();
       return { kept };
     }
     case "remove":

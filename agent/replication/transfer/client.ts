@@ -1,3 +1,4 @@
+import { isIP, type TcpSocketConnectOpts } from "node:net";
 import { connect } from "node:tls";
 import { type Clock, systemClock } from "../../../clock.ts";
 import { classify, QuorateError } from "../../../errors.ts";
@@ -9,19 +10,24 @@ import { MAX_ANSWER_BYTES } from "./frames.ts";
 import { commonDialect, hello, isOldAnswer } from "./handshake.ts";
 import { commonName, TLS_VERSION, type TlsIdentity } from "./identity.ts";
 import { DEFAULT_PORT, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
+import type { RateLimit } from "./rate-limit.ts";
 import { sendStream } from "./send.ts";
 import { VERSION_1 } from "./version-1.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
+const NEXT_ADDRESS_AFTER_MS = 1_000;
 const ANSWER_WITHIN_MS = 120_000;
 const FINISH_WITHIN_MS = 1_000;
 
 export interface TransferPeer {
   /** The expected node. The peer's certificate must name it. */
   readonly node: string;
-  readonly address: string;
+  /** The best first. The next one is tried when one does not answer. */
+  readonly addresses: readonly string[];
   readonly port?: number;
   readonly identity: TlsIdentity;
+  /** Holds together with streams to other peers, beside the limit of each stream. */
+  readonly sharedLimit?: RateLimit | undefined;
 }
 
 /**
@@ -58,7 +64,7 @@ export class TransferClient implements ReplicationTarget {
     };
     return this.#with(signal, async (connection, dialect) => {
       await this.#request(connection, dialect, request);
-      return sendStream(connection, stream, this.#clock);
+      return sendStream(connection, stream, this.#clock, this.#peer.sharedLimit);
     });
   }
 
@@ -135,14 +141,15 @@ export class TransferClient implements ReplicationTarget {
 
   async #connect(signal: AbortSignal | undefined): Promise<Connection> {
     signal?.throwIfAborted();
-    const { node, address, port = DEFAULT_PORT, identity } = this.#peer;
+    const { node, addresses, port = DEFAULT_PORT, identity } = this.#peer;
+    const address = addresses.join(" or ");
     const unreachable = (why: string) =>
       new QuorateError("NetworkUnreachable", `node "${node}" at ${address} port ${port} cannot be reached: ${why}`);
     return new Promise((resolve, reject) => {
       const socket = connect({
         ...identity,
         ...TLS_VERSION,
-        host: address,
+        ...firstThatAnswers(addresses),
         port,
         // The name in the certificate is the node's; addresses come and go.
         checkServerIdentity: (_, certificate) =>
@@ -157,7 +164,11 @@ export class TransferClient implements ReplicationTarget {
       const fail = (error: Error) => {
         clearTimeout(timer);
         socket.destroy();
-        reject(error instanceof QuorateError ? error : unreachable(classify(error).message));
+        reject(
+          error instanceof QuorateError
+            ? error
+            : unreachable(classify(error instanceof AggregateError ? error.errors.at(-1) : error).message),
+        );
       };
       socket.once("error", fail);
       socket.once("secureConnect", () => {
@@ -173,4 +184,15 @@ export class TransferClient implements ReplicationTarget {
 /** Callers pass complete versions. Only these fields are sent. */
 function refOf({ name, id }: VersionRef): VersionRef {
   return { name, id };
+}
+
+/** Node tries the addresses of a name one after the other. So it is given a name that has these. */
+function firstThatAnswers(addresses: readonly string[]): Omit<TcpSocketConnectOpts, "port"> {
+  const found = addresses.map((address) => ({ address, family: isIP(address) }));
+  return {
+    host: "peer.invalid",
+    lookup: (_name, _options, answer) => setImmediate(() => answer(null, found)),
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
+  };
 }

@@ -24,12 +24,11 @@ export class RateLimit {
 
   async take(bytes: number, signal?: AbortSignal): Promise<void> {
     this.#fill();
-    while (this.#tokens < 0) {
-      // The clock ticks in 10 ms.
-      await this.#clock.sleep(Math.max(10, Math.ceil(-this.#tokens / this.#bytesPerMs)), signal);
-      this.#fill();
-    }
+    const owedMs = -this.#tokens / this.#bytesPerMs;
+    // Before the wait, so that several streams get their turns in order.
     this.#tokens -= bytes;
+    // The clock ticks in 10 ms.
+    if (owedMs > 0) await this.#clock.sleep(Math.max(10, Math.ceil(owedMs)), signal);
   }
 
   #fill(): void {

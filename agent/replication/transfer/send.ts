@@ -12,7 +12,12 @@ import { RateLimit } from "./rate-limit.ts";
  * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the receiver fails, sending
  * ends at once and its error is thrown. The producer has always ended afterwards.
  */
-export async function sendStream(connection: Connection, stream: VolumeStream, clock: Clock): Promise<number> {
+export async function sendStream(
+  connection: Connection,
+  stream: VolumeStream,
+  clock: Clock,
+  sharedLimit?: RateLimit,
+): Promise<number> {
   const child = stream.produce();
   const { ended, kill } = watchChild(child);
   const stopAlive = connection.keepAlive();
@@ -40,6 +45,7 @@ export async function sendStream(connection: Connection, stream: VolumeStream, c
     for await (const chunk of withStall(child)) {
       if (!Buffer.isBuffer(chunk)) throw new QuorateError("InternalError", "the producer's output has an encoding");
       await limit?.take(chunk.length, stopped.signal);
+      await sharedLimit?.take(chunk.length, stopped.signal);
       await connection.sendData(chunk);
       bytes += chunk.length;
       stream.onBytes?.(chunk.length);

@@ -7,6 +7,7 @@ import { Connection } from "./connection.ts";
 import { MAX_REQUEST_BYTES } from "./frames.ts";
 import { answerToHello, dialectOf } from "./handshake.ts";
 import { peerNode, TLS_VERSION, type TlsIdentity } from "./identity.ts";
+import { Listeners } from "./listeners.ts";
 import { parseRequest, refusal } from "./protocol.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
@@ -32,6 +33,8 @@ export interface TransferServerOptions extends ServedVolumes {
 
 export interface TransferServer {
   readonly port: number;
+  /** See `Listeners.listenOn`. */
+  listenOn(addresses: readonly string[]): Promise<void>;
   /** Uses a renewed certificate for new connections. */
   setIdentity(identity: TlsIdentity): void;
   /** Ends all transfers into this guest's volumes, and waits until their commands have ended. Call it before the guest is started here. */
@@ -67,25 +70,22 @@ export async function startTransferServer(options: TransferServerOptions): Promi
       socket.destroy();
     });
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: options.listen.address, port: options.listen.port }, () => resolve());
-  });
-  const address = server.address();
+  const listeners = new Listeners(options.listen.port, (socket) => server.emit("connection", socket));
+  await listeners.listenOn([options.listen.address]);
   const abort = async (chosen: Receive[]) => {
     for (const receive of chosen) receive.abort.abort();
     await Promise.all(chosen.map((receive) => receive.done));
   };
   return {
-    port: typeof address === "object" && address !== null ? address.port : options.listen.port,
+    port: listeners.port,
+    listenOn: (addresses) => listeners.listenOn(addresses),
     setIdentity: (identity) => server.setSecureContext({ ...identity, ...TLS_VERSION }),
     abortReceives: (vmid) => abort([...receives.values()].filter((receive) => receive.vmid === vmid)),
     close: async () => {
-      const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+      await listeners.listenOn([]);
       await abort([...receives.values()]);
       unproven.close();
       for (const socket of open) socket.destroy();
-      await closed;
     },
   };
 }

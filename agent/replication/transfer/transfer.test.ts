@@ -123,7 +123,7 @@ const startServer = (change: { handshakeWithinMs?: number } = {}) =>
 afterEach(() => server.close());
 
 const clientOf = (identity: TlsIdentity, node = "n2") =>
-  new TransferClient({ node, address: "127.0.0.1", port: server.port, identity });
+  new TransferClient({ node, addresses: ["127.0.0.1"], port: server.port, identity });
 const shell = (line: string): Command => ({ command: "sh", args: ["-c", line] });
 const produce = (line: string) => () => localHost().spawn("sh", ["-c", line], { stdio: ["ignore", "pipe", "pipe"] });
 const childrenOf = (pattern: string) =>
@@ -341,6 +341,16 @@ describe("a stream", () => {
     await assert.rejects(first, { reason: "Aborted" });
   });
 
+  test("a node is reached at the first of its addresses that answers, also after it has moved", async () => {
+    const at = (...addresses: string[]) =>
+      new TransferClient({ node: "n2", addresses, port: server.port, identity: n1 }).describe([]);
+    await at("127.0.0.2", "127.0.0.1");
+    await server.listenOn(["192.0.2.1", "127.0.0.2"]);
+    await at("127.0.0.2");
+    await assert.rejects(at("127.0.0.1", "127.0.0.3"), { reason: "NetworkUnreachable", message: /ECONNREFUSED/ });
+    await server.listenOn(["127.0.0.1"]);
+  });
+
   test("a stream waits for one that is about to end", async () => {
     storage.receive = shell("exec cat >/dev/null");
     const { promise: running, resolve: started } = Promise.withResolvers<number>();
@@ -355,7 +365,7 @@ describe("a cut connection", () => {
   test("in the middle of the stream ends the receiving command and the sender", async () => {
     storage.receive = shell("exec cat >/dev/null");
     const cut = await throughProxy(server.port, 3 * MIB);
-    const client = new TransferClient({ node: "n2", address: "127.0.0.1", port: cut.port, identity: n1 });
+    const client = new TransferClient({ node: "n2", addresses: ["127.0.0.1"], port: cut.port, identity: n1 });
     await assert.rejects(client.receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
       reason: "ConnectionLost",
       class: "transient",

@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable } from "../disk-file.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
-import { checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 
 const TIMEOUT_MS = 30_000;
 /** In a volume's directory: the uid of the Guest object whose volume it is. */
@@ -21,16 +21,10 @@ export class DirectoryStorage implements StorageDriver {
   readonly #path: string;
 
   constructor(host: Host, config: { readonly name: string; readonly path: string; readonly shared?: boolean }) {
-    if (!/^\/[^\0\n]*[^/\0\n]$/.test(config.path) || config.path.split("/").includes("..")) {
-      throw new QuorateError(
-        "InvalidPath",
-        `storage "${config.name}": path ${JSON.stringify(config.path)} is not absolute`,
-      );
-    }
     this.#host = host;
     this.name = config.name;
     this.shared = config.shared ?? false;
-    this.#path = config.path;
+    this.#path = checkedPath(config.name, config.path);
   }
 
   async ensureVolume(

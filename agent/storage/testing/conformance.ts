@@ -27,37 +27,28 @@ export interface StoragesUnderTest {
 }
 
 /** What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver. */
-export function storageConformance(kind: string, open: () => Promise<StoragesUnderTest>, skip: string | false = false) {
-  describe(`a storage of type ${kind}`, { skip }, () => {
-    let on: StoragesUnderTest;
-    before(async () => {
-      on = await open();
-    });
-    after(() => on?.close());
-    volumes(() => on);
-  });
-}
+export const storageConformance = suite("a storage", volumes);
+/** For what drivers with `replication` do beyond that. */
+export const replicationConformance = suite("replication of a storage", copies, keeping);
+/** For drivers with `branches`. */
+export const branchConformance = suite("kept branches of a storage", branches);
 
-/** As `storageConformance`, for what drivers with `replication` do beyond that. */
-export function replicationConformance(
-  kind: string,
-  open: () => Promise<StoragesUnderTest>,
-  skip: string | false = false,
-) {
-  describe(`replication of a storage of type ${kind}`, { skip }, () => {
-    let on: StoragesUnderTest;
-    before(async () => {
-      on = await open();
+function suite(what: string, ...parts: readonly ((on: () => StoragesUnderTest) => void)[]) {
+  return (kind: string, open: () => Promise<StoragesUnderTest>, skip: string | false = false): void => {
+    describe(`${what} of type ${kind}`, { skip }, () => {
+      let on: StoragesUnderTest;
+      before(async () => {
+        on = await open();
+      });
+      after(() => on?.close());
+      for (const part of parts) part(() => on);
     });
-    after(() => on?.close());
-    copies(() => on);
-    keeping(() => on);
-  });
+  };
 }
 
 const sh = async (host: Host, line: string) => (await host.run("sh", ["-c", line], { timeoutMs: TIMEOUT_MS })).stdout;
 const scribble = (host: Host, path: string, text: string) =>
-  sh(host, `printf %s '${text}' | dd of='${path}' conv=notrunc status=none`);
+  sh(host, `printf %s '${text}' | dd of='${path}' conv=notrunc,fsync status=none`);
 const read = (host: Host, path: string, bytes: number) => sh(host, `head -c ${bytes} '${path}'`);
 const volumeOf = (vmid: number): GuestVolume & { guest: string } => ({
   vmid,
@@ -98,7 +89,7 @@ function volumes(on: () => StoragesUnderTest): void {
 }
 
 /** A volume with some data on the one side. */
-async function made(
+export async function made(
   { here, host }: StoragesUnderTest,
   vmid: number,
 ): Promise<{ root: ReturnType<typeof volumeOf>; path: string }> {
@@ -112,7 +103,7 @@ const replicationOf = ({ replication }: StorageDriver): ReplicationStorage => re
 const job = (vmid: number) => `${vmid}-0`;
 
 /** A new version with this number. */
-async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Version> {
+export async function snapshot(driver: StorageDriver, volume: GuestVolume, number: number): Promise<Version> {
   const name = `quorate-${job(volume.vmid)}-2026112${number}T000000Z`;
   await replicationOf(driver).snapshot([volume], name, job(volume.vmid));
   return versionsOf(driver, volume).then((versions) => versions.at(-1) ?? assert.fail("no version was made"));
@@ -125,7 +116,7 @@ async function versionsOf(driver: StorageDriver, volume: GuestVolume): Promise<r
 const ids = (versions: readonly Version[]) => versions.map(({ id }) => id);
 
 /** What two agents do, without them. @param cutAt so many bytes of the stream arrive */
-async function carry(on: StoragesUnderTest, volume: GuestVolume, step: Step, cutAt = Number.POSITIVE_INFINITY) {
+export async function carry(on: StoragesUnderTest, volume: GuestVolume, step: Step, cutAt = Number.POSITIVE_INFINITY) {
   const { command, args } = replicationOf(on.here).send(volume, step);
   const sender = on.host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
   const stream = (await buffer(sender.stdout ?? assert.fail())).subarray(0, cutAt);
@@ -249,9 +240,9 @@ function keeping(on: () => StoragesUnderTest): void {
     const made3 = [await snapshot(here, root, 1), await snapshot(here, root, 2), await snapshot(here, root, 3)];
     const [first, second, third] = made3 as [Version, Version, Version];
     for (const refused of [
-      replicationOf(here).rollBack(root, job(123), first),
-      replicationOf(here).branchOff(root, job(123), first, 0),
-      replicationOf(here).remove(root, job(123)),
+      () => replicationOf(here).rollBack(root, job(123), first),
+      () => replicationOf(here).branchOff(root, job(123), first, 0),
+      () => replicationOf(here).remove(root, job(123)),
     ])
       await assert.rejects(refused, { reason: "NotOurs" });
     await carry(on(), root, { to: first });
@@ -274,5 +265,53 @@ function keeping(on: () => StoragesUnderTest): void {
     await carry(on(), root, { to: third });
     assert.notEqual(await storage.setAside(root, Date.UTC(2026, 10, 22)), kept);
     assert.equal((await there.inspect([root]))[0]?.exists, false);
+  });
+}
+
+function branches(on: () => StoragesUnderTest): void {
+  const KEPT_AT = Date.UTC(2026, 10, 21);
+  const kept = () => on().here.branches ?? assert.fail("it has none");
+  const keptOf = async (vmid: number) => (await kept().list()).filter(({ volume }) => volume.vmid === vmid);
+
+  it("keeps what a guest wrote last, shows it read-only beside its base, and goes on without it", async () => {
+    const { here, there, host } = on();
+    const back = { ...on(), here: there, there: here };
+    const { root, path } = await made(on(), 131);
+    const first = await snapshot(here, root, 1);
+    await carry(on(), root, { to: first });
+    await scribble(host, path, "later");
+    await scribble(host, (await there.activate(root, root.guest)).path, "other");
+    const second = await snapshot(there, root, 2);
+    await assert.rejects(carry(back, root, { from: first, to: second }));
+    await replicationOf(here).branchOff(root, job(131), first, KEPT_AT, true);
+    await carry(back, root, { from: first, to: second });
+
+    const [{ name, guest, cause, keptAt, bytes, hasForeignData } = assert.fail("none")] = await keptOf(131);
+    assert.deepEqual([guest, cause, keptAt, hasForeignData], [root.guest, "NodeLost", KEPT_AT, false]);
+    assert.ok(bytes > 0 && bytes < MIB && (await kept().poolBytes()) > 100 * MIB, `${bytes} bytes`);
+    const open = await kept().open(name);
+    assert.deepEqual(await kept().open(name), open);
+    assert.deepEqual([await read(host, open.path, 5), await read(host, open.basePath ?? "", 5)], ["later", "first"]);
+    await assert.rejects(scribble(host, open.path, "wrong"));
+
+    await kept().destroy(name);
+    assert.deepEqual(await keptOf(131), []);
+    assert.deepEqual(await replicationOf(here).discard(root, job(131), [first]), { kept: [] });
+    assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
+  });
+
+  it("keeps a disk that is about to be replaced, and destroys no volume", async () => {
+    const { here, host } = on();
+    const { root, path } = await made(on(), 132);
+    await kept().keep(root, KEPT_AT);
+    await scribble(host, path, "other");
+    const [{ name, cause, guest } = assert.fail("none")] = await keptOf(132);
+    assert.deepEqual(
+      [cause, guest, await read(host, (await kept().open(name)).path, 5)],
+      ["Replaced", root.guest, "first"],
+    );
+    for (const other of ["vm-132-root", `${name}/../vm-132-root`, ""])
+      await assert.rejects(kept().destroy(other), { reason: "NotOurs" });
+    assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
   });
 }

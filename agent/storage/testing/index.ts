@@ -1,5 +1,5 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -35,20 +35,10 @@ export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Pr
   const image = join(folder, "pool.img");
   writeFileSync(image, "");
   truncateSync(image, options.poolBytes ?? 512 * 1024 * 1024);
-  const holder = startDying("unshare", [
-    "--mount",
-    "--propagation",
-    "private",
-    "sh",
-    "-ec",
-    `mount -t tmpfs tmpfs /run; mkdir -p /run/zfs /run/pool /run/lock; mount --bind ${folder}/var-lib-zfs /var/lib/zfs; exec sleep infinity`,
-  ]);
-  if (holder.pid === undefined) throw new Error("unshare could not be started");
-  const host = podHost(holder.pid);
-  await until(
-    "the private mounts",
-    () => execFileSync("cat", [`/proc/${holder.pid}/comm`], { encoding: "utf8" }).trim() === "sleep",
+  const holder = await holdMounts(
+    `mkdir -p /run/zfs /run/pool /run/lock; mount --bind ${folder}/var-lib-zfs /var/lib/zfs`,
   );
+  const host = podHost(holder.pid);
 
   let daemon: ChildProcess | undefined;
   const startDaemon = async () => {
@@ -100,6 +90,30 @@ export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Pr
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Why tests on a real btrfs cannot run here, or nothing. */
+export function btrfsMissing(): string | false {
+  if (process.getuid?.() !== 0) return "needs root to mount";
+  return existsSync("/usr/sbin/mkfs.btrfs") ? false : "btrfs-progs is not installed (apt-get install btrfs-progs)";
+}
+
+/** A host with an empty btrfs in `/run/NAME` for each name, in a private mount namespace. Nothing of it outlives this process. */
+export async function startBtrfsHost(...names: readonly string[]): Promise<AsyncDisposable & { host: Host }> {
+  const holder = await holdMounts(
+    `for name in ${names.join(" ")}; do truncate -s 512M /run/$name.img; mkfs.btrfs -q /run/$name.img; mount -m -o loop /run/$name.img /run/$name; done`,
+  );
+  return { host: podHost(holder.pid), [Symbol.asyncDispose]: () => end(holder) };
+}
+
+/** A process in a mount namespace with a /run of its own, in which the script has run. */
+async function holdMounts(script: string): Promise<ChildProcess & { pid: number }> {
+  const line = `mount -t tmpfs tmpfs /run; ${script}; exec sleep infinity`;
+  const holder = startDying("unshare", ["--mount", "--propagation", "private", "sh", "-ec", line]);
+  const { pid } = holder;
+  if (pid === undefined) throw new Error("unshare could not be started");
+  await until("the private mounts", () => readFileSync(`/proc/${pid}/comm`, "utf8").trim() === "sleep");
+  return Object.assign(holder, { pid });
 }
 
 /** Userland ZFS hears of the end of a use some moments late, and says until then that the dataset is busy. */

@@ -19,6 +19,9 @@ export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
 /** On a dataset: the transaction of the snapshot from which a guest went on here. */
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
 
+/** On a kept branch: it was the guest's disk until a person put another branch in its place. */
+export const REPLACED_PROPERTY = "dev.quorate:replaced";
+
 /** What this host's ZFS can do beyond pool version 23. */
 export interface ZfsFeatures {
   /** One `zfs snapshot` of many datasets is one transaction. */
@@ -94,7 +97,7 @@ export class ZfsCli {
    * Exact properties of those of these datasets that exist, and of their snapshots, in one command. Not `zfs list`: pool
    * version 23 prints GUIDs there rounded to three digits.
    */
-  async properties(datasets: readonly string[]): Promise<Map<string, Properties>> {
+  async properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
     if (datasets.length === 0) return new Map();
     const { openZfs } = await this.features();
     const wanted = [
@@ -103,6 +106,7 @@ export class ZfsCli {
       GUEST_PROPERTY,
       NEWEST_ON_PROPERTY,
       TOOK_OVER_PROPERTY,
+      ...more,
       ...(openZfs ? ["written", "encryption"] : []),
     ].join(",");
     const args = ["get", "-H", "-p", "-r", "-d", "1", "-o", "name,property,value,source", wanted, ...datasets];
@@ -118,6 +122,13 @@ export class ZfsCli {
       );
     }
     return parseProperties(stdout);
+  }
+
+  /** Used and free bytes of the pool that the dataset is in. */
+  async poolBytes(dataset: string): Promise<number> {
+    const [pool = ""] = dataset.split("/");
+    const { stdout } = await this.#run(["get", "-H", "-p", "-o", "value", "used,available", pool], QUERY_TIMEOUT_MS);
+    return stdout.split("\n").reduce((sum, line) => sum + Number(line), 0);
   }
 
   async #detect(): Promise<ZfsFeatures> {

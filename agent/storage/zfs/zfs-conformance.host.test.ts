@@ -1,4 +1,4 @@
-import { replicationConformance, storageConformance } from "../testing/conformance.ts";
+import { branchConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
 import { startZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
 
@@ -22,3 +22,4 @@ const open = async () => {
 
 storageConformance("ZFS", open, zfsFuseMissing());
 replicationConformance("ZFS", open, zfsFuseMissing());
+branchConformance("ZFS", open, zfsFuseMissing());

@@ -1,4 +1,5 @@
 import { QuorateError } from "../../../errors.ts";
+import { branchName } from "../kept-branches.ts";
 import { type VolumeId, volumeName } from "../names.ts";
 
 /** Below the storage's dataset: where whole volumes arrive. Never mounted, never a guest's. */
@@ -25,10 +26,9 @@ export function stagedOf(parent: string, id: VolumeId): string {
   return stagedUnchecked(parent, id);
 }
 
-/** What a copy is called that was set aside: no volume's name, so nothing of ours touches it again. */
+/** What a copy is called that was set aside. */
 export function keptOf(parent: string, id: VolumeId, wallMs: number): string {
-  const time = new Date(wallMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, "");
-  return `${parent}/kept-${volumeName(id)}-${time}Z`;
+  return `${parent}/${branchName(id, wallMs)}`;
 }
 
 /** Whether the dataset is a copy of this volume that was set aside. */

@@ -1,6 +1,6 @@
 import { classify, QuorateError } from "../../../errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
-import { checkedJob, type JobId, makerOf, snapshotJob, type VolumeId } from "../names.ts";
+import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
 import type { CopyMark, VersionRef } from "../version.ts";
 import { requireVersion, ZfsBranches } from "./zfs-branches.ts";
@@ -161,13 +161,6 @@ export class ZfsReplication implements ReplicationStorage {
   #of(id: VolumeId): string {
     return datasetOf(this.#dataset, id);
   }
-}
-
-/** The job that made a snapshot; one that no replication job of this guest made is refused. */
-function checkedMaker(id: VolumeId, name: string): JobId {
-  const maker = makerOf(id, name);
-  if (maker !== undefined) return maker;
-  throw notOurs(`snapshot ${JSON.stringify(name)} was not made by a replication job of guest ${id.vmid}`);
 }
 
 function checkedSnapshot(name: string): string {

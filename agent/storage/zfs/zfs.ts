@@ -4,9 +4,11 @@ import { DISK_FILE, ensureDiskFile, fileSize, isWritable } from "../disk-file.ts
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
+import type { KeptBranches } from "../kept-branches.ts";
 import { checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import type { ReplicationStorage } from "../replication-storage.ts";
 import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, TOOK_OVER_PROPERTY, ZfsCli } from "./zfs-cli.ts";
+import { ZfsKept } from "./zfs-kept.ts";
 import { markCommands } from "./zfs-marks.ts";
 import { datasetOf } from "./zfs-names.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
@@ -24,6 +26,7 @@ export class ZfsStorage implements StorageDriver {
   readonly shared = false;
   readonly name: string;
   readonly replication: ReplicationStorage;
+  readonly branches: KeptBranches;
   readonly #host: Host;
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -39,6 +42,7 @@ export class ZfsStorage implements StorageDriver {
     this.#zfs = new ZfsCli(host);
     this.#dataset = config.dataset;
     this.name = config.name;
+    this.branches = new ZfsKept(this.#zfs, config.dataset);
     this.replication = new ZfsReplication({ zfs: this.#zfs, dataset: config.dataset, volumes: this });
   }
 

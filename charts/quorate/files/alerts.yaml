@@ -96,3 +96,16 @@ groups:
           description: >-
             If the host of such a guest dies, more is lost than ReplicationPolicy {{ $labels.policy }} allows. Its condition Fresh names the guests:
             kubectl describe replicationpolicy {{ $labels.policy }} -n {{ $labels.namespace }}.
+      - alert: QuorateReplicationFails
+        expr: max by (namespace, replicationjob) (quorate_replication_failed_runs) >= 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Three or more runs of {{ $labels.replicationjob }} in {{ $labels.namespace }} have failed in a row
+          description: kubectl quorate replication log {{ $labels.replicationjob }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateRecoveryPointExpires
+        expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
+        labels: { severity: info }
+        annotations:
+          summary: Data that a failover left on {{ $labels.node }} are discarded within a day
+          description: If you still need them, look at kubectl quorate recovery-points -n {{ $labels.namespace }}.

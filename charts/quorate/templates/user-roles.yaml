@@ -46,6 +46,10 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [clusters, clusternodes, guests, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+  # Agents make them.
+  - apiGroups: [quorate.dev]
+    resources: [recoverypoints]
+    verbs: [get, list, watch, update, patch, delete, deletecollection]
   # The heartbeats and locks of the nodes, for "kubectl quorate status".
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

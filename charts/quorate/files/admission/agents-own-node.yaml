@@ -1,6 +1,6 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
-# node's objects, only the fields that belong to agents, and only its own node's Lease.
+# node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -37,6 +37,7 @@ spec:
     - name: owner
       expression: >-
         variables.kind == 'clusternodes' ? string(oldObject.metadata.name) :
+        variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
         variables.kind == 'guests' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'haresources' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind in ['replicationjobs', 'migrations'] ? string(oldObject.?status.?sourceNodeName.orValue('')) : ''
@@ -73,7 +74,9 @@ spec:
       messageExpression: >-
         'the agent ' + request.userInfo.username + ' belongs to namespace "' + request.userInfo.username.split(':')[2] + '" and may write nothing in "' +
         request.namespace + '"'
-    - expression: "!variables.ours || variables.writesStatus"
+    - expression: >-
+        !variables.ours || variables.writesStatus ||
+        (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node)
       reason: Forbidden
       messageExpression: >-
         'the agent of node "' + variables.node + '" may write the status of ' + variables.kind + ' only, not ' + request.operation + ' them'

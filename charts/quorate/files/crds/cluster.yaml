@@ -426,7 +426,7 @@ spec:
                         type: string
                         enum: [ZFS, Btrfs, Directory]
                         description: >-
-                          ZFS: datasets with snapshots and replication. Btrfs: not run by this version. Directory: files, never snapshotted or
+                          ZFS: datasets with snapshots and replication. Btrfs: subvolumes, likewise. Directory: files, never snapshotted or
                           replicated; for content that is shared between nodes or may be lost.
                       dataset:
                         type: string
@@ -470,8 +470,7 @@ spec:
                         maxItems: 64
                         x-kubernetes-list-type: set
                         description: >-
-                          Nodes that have this storage. Default: all. The others do not open it. HA chooses nodes without looking at
-                          this: confine guests that use it with an HAGroup whose enforcement is Required.
+                          Nodes that have this storage. Default: all. The others do not open it. HA puts no guest there that needs it.
                         items:
                           type: string
                           minLength: 1
@@ -503,12 +502,55 @@ spec:
                       maximum: 1000000000
                       default: 1000000
                       description: The first id that is no longer given out. Default 1000000.
+                replication:
+                  title: ClusterReplication
+                  type: object
+                  default: {}
+                  description: Limits for the replication jobs of each host.
+                  properties:
+                    maxParallelRuns:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 64
+                      default: 4
+                      description: Runs that a host sends at once. Default 4. Of the other jobs that are due, the one that has waited longest comes next.
+                    hostBandwidth:
+                      type: string
+                      minLength: 1
+                      maxLength: 24
+                      description: "Bytes that a host may send in a second, for all its jobs and moves together, with the unit, for example 50M. Default: no limit."
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k'))
+                          message: not a whole number of bytes in a second, at least 100k; write it as in 50M
+                        - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
+                          message: more than any network carries; write at most 1T, or leave it out for no limit
+                recoveryPoints:
+                  title: RecoveryPointLimits
+                  type: object
+                  default: {}
+                  description: For how long what a failover left behind is kept. An event tells of each RecoveryPoint a day before it is discarded.
+                  properties:
+                    maxAgeDays:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 36500
+                      default: 14
+                      description: A RecoveryPoint is discarded after so many days. Default 14.
+                    maxPoolPercent:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 100
+                      default: 10
+                      description: When those of a storage on one node use more of its pool, the oldest are discarded. Default 10.
                 migration:
                   title: ClusterMigration
                   type: object
                   default: {}
                   description: >-
-                    How guests and their data move between nodes. Not used by this version: transfers are always mutual TLS over the first link.
+                    How guests and their data move between nodes.
                   properties:
                     type:
                       title: TransferType
@@ -522,8 +564,8 @@ spec:
                       type: string
                       maxLength: 49
                       description: >-
-                        Network for the data of migrations and replication as CIDR; each node needs exactly one address in it. Default: the network
-                        of the first link. Not used by this version, which always takes that of the first link.
+                        Network for the data of migrations and replication as CIDR; each node needs an address in it. Default: a link that does not
+                        carry the traffic of corosync, or any that works.
                       x-kubernetes-validations:
                         - rule: isCIDR(self)
                           message: not a network; write it as address and prefix length, such as 10.7.0.0/24

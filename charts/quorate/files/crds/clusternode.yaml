@@ -351,7 +351,7 @@ spec:
                   required: [confirm]
                   description: >-
                     Separate this host from the cluster without reinstalling it. For a host that does not answer, you confirm with it that the host is
-                    off. Delete the ClusterNode as well: only then does its agent stop corosync and wipe its files and keys. Default: absent. Cannot
+                    off. Its agent stops corosync and wipes its files and keys. The ClusterNode stays until you delete it. Default: absent. Cannot
                     be taken back.
                   properties:
                     confirm:
@@ -813,7 +813,7 @@ spec:
                         address:
                           type: string
                           maxLength: 63
-                          description: IP address, that of the first link.
+                          description: IP address, that of the first link. The agent also receives on its other links, and in the networks for copies.
                         port:
                           type: integer
                           format: int32

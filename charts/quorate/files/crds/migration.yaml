@@ -136,7 +136,7 @@ spec:
                 network:
                   type: string
                   maxLength: 49
-                  description: "Network for the data as CIDR; both nodes need exactly one address in it. Default: Cluster.spec.migration.network. Not used by this version, which always takes that of the first link."
+                  description: "Network for the data as CIDR; both nodes need exactly one address in it. Default: Cluster.spec.migration.network. Not used by this version, which takes that of the job or of the Cluster."
                   x-kubernetes-validations:
                     - rule: isCIDR(self)
                       message: not a network; write it as address and prefix length, such as 10.7.0.0/24
@@ -229,7 +229,7 @@ spec:
                     etaSeconds:
                       type: integer
                       format: int64
-                      description: Seconds it will still take. Not set by this version.
+                      description: Seconds that the present volume will still take, where its total is known.
                 conditions:
                   type: array
                   maxItems: 32

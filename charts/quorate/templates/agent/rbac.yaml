@@ -16,8 +16,12 @@ rules:
     resources: [clusters, clusternodes, guests, haresources, replicationjobs]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
-    resources: [clusternodes/status, guests/status, haresources/status, replicationjobs/status]
+    resources: [clusternodes/status, guests/status, haresources/status, replicationjobs/status, recoverypoints/status]
     verbs: [patch]
+  # One for each branch that is kept on its host.
+  - apiGroups: [quorate.dev]
+    resources: [recoverypoints]
+    verbs: [get, list, watch, create, delete]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

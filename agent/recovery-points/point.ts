@@ -1,0 +1,99 @@
+/** A kept branch as a RecoveryPoint. Pure. */
+import {
+  API_VERSION,
+  type ClusterNode,
+  conditionOf,
+  type Finding,
+  type Guest,
+  type RecoveryPoint,
+  type RecoveryPointStatus,
+  type Written,
+} from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import { compactTime, type KeptBranch, type KeptBranches, type StorageDriver } from "../storage/index.ts";
+import type { Excess } from "./expiry.ts";
+
+export type KeepingStorage = StorageDriver & { readonly branches: KeptBranches };
+
+/** A branch on this host. */
+export interface Found {
+  readonly storage: KeepingStorage;
+  readonly branch: KeptBranch;
+  /** Undefined: it is gone. */
+  readonly guest: Guest | undefined;
+}
+
+export interface Point extends Found {
+  readonly object: RecoveryPoint;
+}
+
+/** What came of `spec.state`. */
+export interface Outcome extends Pick<RecoveryPointStatus, "path" | "basePath" | "difference"> {
+  readonly ready: Omit<Finding, "type">;
+}
+
+/** When the point goes, in milliseconds since the epoch. With `excess`, people are warned. */
+export interface End {
+  readonly wallMs: number;
+  readonly excess?: Excess;
+}
+
+export function guestOf({ guest: uid = "" }: KeptBranch, guests: readonly Guest[]): Guest | undefined {
+  return guests.find(({ metadata, status }) => metadata.uid === uid || status?.adoptedFrom?.includes(uid));
+}
+
+/** It is owned by the ClusterNode, so that it goes when no agent speaks for it any more. */
+export function newObject(
+  { storage, branch, guest }: Found,
+  { metadata }: ClusterNode,
+  isPinned: boolean,
+): Written<RecoveryPoint> {
+  const { name: node, namespace = "", uid = "" } = metadata;
+  const { vmid, volume } = branch.volume;
+  const name = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(branch.keptAt).toLowerCase()].join(".");
+  return {
+    metadata: { name, namespace, ownerReferences: [{ apiVersion: API_VERSION, kind: "ClusterNode", name: node, uid }] },
+    spec: {
+      location: { node, storage: storage.name, branch: branch.name },
+      state: "Kept",
+      expiry: isPinned ? "Never" : "Automatic",
+    },
+  };
+}
+
+/** Why only a person discards the point. */
+export function exemption({ object: { spec }, branch, guest }: Point): Pick<Finding, "reason" | "message"> | undefined {
+  if (spec.expiry === "Never") return { reason: "Pinned", message: "spec.expiry is Never" };
+  if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
+  if (guest === undefined) return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
+  if (branch.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
+  return undefined;
+}
+
+export function expiring(point: Point, { wallMs, excess }: End): Finding {
+  const type = "Expiring";
+  const within = { reason: "WithinLimits", message: "it is within the limits of Cluster.spec.recoveryPoints" };
+  if (excess === undefined) return { type, status: "False", ...(exemption(point) ?? within) };
+  const { name, namespace } = point.object.metadata;
+  const limit = excess === "TooOld" ? "maxAgeDays" : "maxPoolPercent";
+  const message = `it is discarded at ${rfc3339(wallMs)}, because of Cluster.spec.recoveryPoints.${limit}; to prevent that: kubectl quorate recovery-points keep ${name} -n ${namespace}`;
+  return { type, status: "True", reason: excess, message };
+}
+
+export function statusOf(point: Point, { ready, ...shown }: Outcome, end: End, wallMs: number): RecoveryPointStatus {
+  const { object, branch, guest } = point;
+  const { generation = 0 } = object.metadata;
+  return {
+    observedGeneration: generation,
+    ...(guest === undefined ? {} : { guestName: guest.metadata.name }),
+    volumeName: branch.volume.volume,
+    cause: branch.cause,
+    keptTime: rfc3339(branch.keptAt),
+    bytes: branch.bytes,
+    ...(exemption(point) === undefined ? { expiryTime: rfc3339(end.wallMs) } : {}),
+    ...shown,
+    conditions: [{ type: "Ready", ...ready }, expiring(point, end)].map((finding) =>
+      conditionOf(finding, object.status?.conditions, generation, rfc3339(wallMs)),
+    ),
+  };
+}

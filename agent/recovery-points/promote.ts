@@ -1,0 +1,41 @@
+import { GUESTS, HA_RESOURCES, nodeOfDisk } from "../../crds/index.ts";
+import { QuorateError } from "../../errors.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { GuestOwner } from "../owner/index.ts";
+import { replaceDiskFile } from "../storage/index.ts";
+import type { Point } from "./point.ts";
+
+export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock"> {
+  readonly owner: Pick<GuestOwner, "whileStopped">;
+}
+
+/**
+ * Gives the guest's disk the content of the point. The present content is kept as a branch first. For replication this is one more write, so no copy
+ * diverges.
+ * @throws QuorateError NotPromoted, with what to do first
+ */
+export async function promote({ storage, branch, guest: known }: Point, parts: PromoteParts): Promise<void> {
+  const { node, namespace, host, client, clock, owner } = parts;
+  const refused = (why: string) => new QuorateError("NotPromoted", why);
+  if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
+  const { name, uid } = known.metadata;
+  const { volume } = branch.volume;
+  await owner.whileStopped(name, async () => {
+    const key = { namespace, name };
+    const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
+    const hasVolume = guest?.spec.volumes?.some((each) => each.name === volume && each.storageName === storage.name);
+    if (guest === undefined || guest.metadata.uid !== uid || hasVolume !== true)
+      throw refused(`Guest "${name}" has no volume "${volume}" on storage "${storage.name}" any more`);
+    const [state] = await storage.inspect([branch.volume]);
+    if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
+      throw refused(
+        `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node}), and stop it`,
+      );
+    if (resource?.spec.state === "Started")
+      throw refused(`HA is to keep ${name} running; first: kubectl quorate stop ${name}`);
+    const source = await storage.branches.open(branch.name);
+    const disk = await storage.activate(branch.volume, uid);
+    await storage.branches.keep(branch.volume, clock.wallMs());
+    await replaceDiskFile(host, disk.path, source.path);
+  });
+}

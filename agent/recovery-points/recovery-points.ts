@@ -1,0 +1,275 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  agentManager,
+  type ClusterNode,
+  findCondition,
+  RECOVERY_POINTS,
+  type RecoveryPoint,
+  type RecoveryPointLimits,
+} from "../../crds/index.ts";
+import { classify, QuorateError } from "../../errors.ts";
+import {
+  applyStatus,
+  type EventRecorder,
+  execute,
+  gauge,
+  type Happening,
+  identityOf,
+  remove,
+  WatchCache,
+} from "../../kube/index.ts";
+import type { Logger } from "../../log.ts";
+import type { NodeCaches } from "../caches.ts";
+import { LookAgain } from "../look-again.ts";
+import type { Storages } from "../storage/index.ts";
+import { compare } from "./compare.ts";
+import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
+import {
+  type End,
+  exemption,
+  expiring,
+  type Found,
+  guestOf,
+  type KeepingStorage,
+  newObject,
+  type Outcome,
+  type Point,
+  statusOf,
+} from "./point.ts";
+import { type PromoteParts, promote } from "./promote.ts";
+
+export interface RecoveryPointsOptions extends PromoteParts {
+  readonly log: Logger;
+  readonly events: Pick<EventRecorder, "event">;
+  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "readable" | "self">;
+  readonly storages: Pick<Storages, "of">;
+  /** Anything that is different when a branch may have been made. */
+  readonly news: () => unknown;
+}
+
+const EVERY_MS = 600_000;
+const AFTER_FAILURE_MS = 30_000;
+/** Has a file for each point with `expiry: Never`. That wish must outlast the loss of its object. */
+const PINS = "/var/lib/quorate/pinned";
+
+const keptBytes = gauge("quorate_recovery_point_bytes", "Bytes that only the RecoveryPoints on this node use.", [
+  "namespace",
+  "storage",
+]);
+const expiringPoints = gauge(
+  "quorate_recovery_points_expiring",
+  "RecoveryPoints on this node that are discarded within a day.",
+  ["namespace", "storage"],
+);
+
+/** Keeps one RecoveryPoint for each kept branch of this host, and does what these ask for. The disks say which there are, never the objects. */
+export class RecoveryPoints {
+  readonly #options: RecoveryPointsOptions;
+  /** Only tells when to look. What is decided on is read with quorum. */
+  readonly #watched: WatchCache<RecoveryPoint>;
+  readonly #again: LookAgain;
+  /** When this agent warned of the end of a point, by its uid. The time of day may jump, so it never shortens the notice. */
+  readonly #warned = new Map<string | undefined, { readonly elapsedMs: number; readonly wallMs: number }>();
+  #retryAt = Number.POSITIVE_INFINITY;
+
+  constructor(options: RecoveryPointsOptions) {
+    const { client, namespace, clock, log } = options;
+    this.#options = options;
+    this.#again = new LookAgain(clock, EVERY_MS);
+    this.#watched = new WatchCache({
+      client,
+      type: RECOVERY_POINTS,
+      namespace,
+      name: "agent-recoverypoints",
+      clock,
+      log,
+    });
+  }
+
+  /** Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every ten minutes. */
+  async look(signal: AbortSignal): Promise<void> {
+    const { caches, storages, clock, log, news } = this.#options;
+    this.#watched.start().catch(() => undefined);
+    const [spec, self] = [caches.cluster()?.spec, caches.self()];
+    if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
+    const wishes = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
+    const what = JSON.stringify([wishes, spec.storages, spec.recoveryPoints, news()]);
+    if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
+    this.#again.foundSo(what);
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    for (const { name } of spec.storages ?? []) {
+      try {
+        const storage = storages.of(name);
+        if (storage?.branches !== undefined)
+          await this.#lookAt(storage as KeepingStorage, self, spec.recoveryPoints, signal);
+      } catch (error) {
+        const { reason, message } = classify(error);
+        log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);
+        if (reason !== "StorageMissing") this.#retryAt = clock.elapsedMs() + AFTER_FAILURE_MS;
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#watched.stop();
+  }
+
+  async #lookAt(
+    storage: KeepingStorage,
+    self: ClusterNode,
+    limits: RecoveryPointLimits,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, namespace } = this.#options;
+    const points = await this.#pointsIn(storage, self);
+    const weighed = points.map((point) => ({ ...point.branch, isExempt: exemption(point) !== undefined }));
+    const poolBytes = points.length === 0 ? 0 : await storage.branches.poolBytes();
+    const excess = inExcess(weighed, limits, poolBytes, clock.wallMs());
+    const labels = { namespace, storage: storage.name };
+    keptBytes.set(
+      labels,
+      weighed.reduce((sum, { bytes }) => sum + bytes, 0),
+    );
+    expiringPoints.set(labels, excess.size);
+    for (const point of points) await this.#reconcile(point, limits, excess.get(point.branch.name), signal);
+  }
+
+  /** Makes the objects that are missing, and deletes those without a branch. */
+  async #pointsIn(storage: KeepingStorage, self: ClusterNode): Promise<Point[]> {
+    const { client, host, caches, node, namespace } = this.#options;
+    const branches = await storage.branches.list();
+    const { items } = await client.list(RECOVERY_POINTS, { namespace });
+    const objects = this.#here(items).filter(({ spec }) => spec.location.storage === storage.name);
+    const points: Point[] = [];
+    for (const branch of branches) {
+      const found = { storage, branch, guest: guestOf(branch, caches.guests()) };
+      const isPinned = await host.folders.isThere(pinOf(found));
+      const object =
+        objects.find(({ spec }) => spec.location.branch === branch.name) ??
+        (await client.create(RECOVERY_POINTS, newObject(found, self, isPinned), { fieldManager: agentManager(node) }));
+      if (object.spec.expiry !== "Never") await host.removeFile(pinOf(found));
+      else if (!isPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
+      points.push({ ...found, object });
+    }
+    for (const object of objects)
+      if (!points.some((point) => point.object === object)) await execute(client, remove(RECOVERY_POINTS, object));
+    return points;
+  }
+
+  async #reconcile(
+    point: Point,
+    limits: RecoveryPointLimits,
+    excess: Excess | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, caches } = this.#options;
+    const { uid } = point.object.metadata;
+    if (excess === undefined) this.#warned.delete(uid);
+    const now = { elapsedMs: clock.elapsedMs(), wallMs: clock.wallMs() };
+    const warned = this.#warned.get(uid) ?? now;
+    const end: End =
+      excess === undefined ? { wallMs: endByAge(point.branch, limits) } : { wallMs: warned.wallMs + NOTICE_MS, excess };
+    const isOver =
+      now.elapsedMs - warned.elapsedMs >= NOTICE_MS && isDeepStrictEqual(limits, caches.cluster()?.spec.recoveryPoints);
+    const work =
+      isOver || point.object.spec.state === "Discarded" ? this.#discard(point) : this.#obey(point, end, signal);
+    const outcome = await work.catch((error: unknown): Outcome => {
+      signal.throwIfAborted();
+      const { reason, message } = classify(error);
+      this.#retryAt = clock.elapsedMs() + AFTER_FAILURE_MS;
+      return { ready: { status: "False", reason, message } };
+    });
+    if (outcome === undefined) return;
+    await this.#show(point, outcome, end);
+    if (excess === undefined || this.#warned.has(uid)) return;
+    this.#tell(point, "Warning", "RecoveryPointExpiring", expiring(point, end).message);
+    this.#warned.set(uid, warned);
+  }
+
+  async #obey(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
+    const { storage, branch, object } = point;
+    const { state, location } = object.spec;
+    if (state === "Promoted") return this.#promoteOnce(point, end);
+    if (state === "Kept") {
+      await storage.branches.close(branch.name);
+      return { ready: { status: "True", reason: state, message: `it is kept on ${location.node}` } };
+    }
+    const open = await storage.branches.open(branch.name);
+    const ready = { status: "True", reason: state, message: `its disk is ${open.path} on ${location.node}` } as const;
+    if (state === "Inspected") return { ...open, ready };
+    if (open.basePath === undefined)
+      throw new QuorateError(
+        "NoCommonBase",
+        "the snapshot to compare it with is not known any more; inspect it instead",
+      );
+    const difference =
+      object.status?.difference ?? (await compare(this.#options.host, [open.path, open.basePath], signal));
+    return { ...open, difference, ready };
+  }
+
+  /** A wish that lay there until the guest happens to be stopped would replace its disk by surprise. So the try is written down before it begins. */
+  async #promoteOnce(point: Point, end: End): Promise<Outcome> {
+    const { metadata, status } = point.object;
+    const said = findCondition(point.object, "Ready");
+    const isAnswered = status?.observedGeneration === metadata.generation;
+    if (isAnswered && said !== undefined && said.status !== "Unknown") return { ready: said };
+    if (isAnswered || metadata.generation === 1)
+      throw new QuorateError(
+        "NotPromoted",
+        "its promotion was interrupted, or it comes from a backup; look at the guest, and ask again",
+      );
+    await this.#requireUnchanged(point);
+    await this.#show(
+      point,
+      { ready: { status: "Unknown", reason: "Promoting", message: "its disk is being copied" } },
+      end,
+    );
+    this.#again.forget();
+    await promote(point, this.#options);
+    const message = `volume "${point.branch.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
+    this.#tell(point, "Normal", "RecoveryPointPromoted", message);
+    return { ready: { status: "True", reason: "Promoted", message } };
+  }
+
+  async #discard(point: Point): Promise<undefined> {
+    const { client, host } = this.#options;
+    const { storage, branch, object } = point;
+    await this.#requireUnchanged(point);
+    await storage.branches.destroy(branch.name);
+    const why = object.spec.state === "Discarded" ? "as asked for" : "because it has expired";
+    this.#tell(point, "Normal", "RecoveryPointDiscarded", `${branch.name} is destroyed, ${why}`);
+    this.#warned.delete(object.metadata.uid);
+    await host.removeFile(pinOf(point));
+    await execute(client, remove(RECOVERY_POINTS, object));
+  }
+
+  /** Work on other points may have taken long. */
+  async #requireUnchanged({ object: { metadata } }: Point): Promise<void> {
+    const now = (await this.#options.client.get(RECOVERY_POINTS, metadata))?.metadata;
+    if (now?.uid !== metadata.uid || now?.generation !== metadata.generation)
+      throw new QuorateError("Aborted", `RecoveryPoint "${metadata.name}" was changed meanwhile`);
+  }
+
+  async #show(point: Point, outcome: Outcome, end: End): Promise<void> {
+    const { client, clock, node } = this.#options;
+    const status = statusOf(point, outcome, end, clock.wallMs());
+    if (isDeepStrictEqual(status, point.object.status)) return;
+    await execute(
+      client,
+      applyStatus(RECOVERY_POINTS, { metadata: identityOf(point.object), status }, agentManager(node)),
+    );
+  }
+
+  #tell({ object }: Point, type: Happening["type"], reason: string, note: string): void {
+    this.#options.log.info({ recoveryPoint: object.metadata.name, reason }, note);
+    this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
+  }
+
+  #here(objects: readonly RecoveryPoint[]): RecoveryPoint[] {
+    return objects.filter(({ spec }) => spec.location.node === this.#options.node);
+  }
+}
+
+function pinOf({ storage, branch }: Found): string {
+  return `${PINS}/${storage.name}.${branch.name}`;
+}

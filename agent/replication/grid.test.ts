@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Version, VolumeState } from "../storage/index.ts";
+import { planCleanup } from "./planner.ts";
+
+const job = "100-2";
+const retention = { source: 1, target: 1, sourceGrid: "2x2h", targetGrid: "3x1h|3x1d" };
+const stateOf = (versions: Version[]): VolumeState => ({ id: { vmid: 100, volume: "root" }, exists: true, versions });
+const hours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, index) => from + index);
+
+/** Runs a job at these hours, with its clean-up. @returns the hours of the versions that each node has left */
+function play(...legs: [direction: "there" | "back", at: number[]][]) {
+  const nodes = { a: [] as Version[], b: [] as Version[] };
+  let order = 0;
+  for (const [direction, at] of legs)
+    for (const hour of at) {
+      const [from, to] = direction === "there" ? (["a", "b"] as const) : (["b", "a"] as const);
+      order += 1;
+      for (const node of [from, to])
+        nodes[node].push({ id: `${hour}`, name: `${hour}`, order, job, holds: 1, createdAt: hour * 3600 });
+      const old = planCleanup(job, stateOf(nodes[from]), stateOf(nodes[to]), retention);
+      nodes[from] = nodes[from].filter(({ id }) => !old.source.some((gone) => gone.id === id));
+      nodes[to] = nodes[to].filter(({ id }) => !old.target.some((gone) => gone.id === id));
+    }
+  return { a: nodes.a.map(({ id }) => Number(id)), b: nodes.b.map(({ id }) => Number(id)) };
+}
+
+test("each side keeps the first version of its last intervals, and the base", () => {
+  assert.deepEqual(play(["there", hours(0, 101)]), { a: [98, 100, 101], b: [48, 72, 96, 99, 100, 101] });
+});
+
+test("a long rest, or a run under a wrong clock, costs one interval", () => {
+  assert.deepEqual(play(["there", [...hours(0, 101), 90_000]]).b, [72, 96, 100, 101, 90_000]);
+});
+
+test("a failover costs no history, and that goes in its time", () => {
+  assert.deepEqual(play(["there", hours(0, 101)], ["back", hours(102, 109)]).b, [48, 72, 96, 106, 108, 109]);
+  assert.deepEqual(play(["there", hours(0, 101)], ["back", hours(102, 201)]).b, [198, 200, 201]);
+});

@@ -1,0 +1,111 @@
+/**
+ * A kept branch on a btrfs. All its subvolumes are read-only snapshots:
+ *
+ *     kept-vm-100-root-20261121T000000Z/
+ *       branch.json        whose it is, why it is kept, and its size
+ *       last/disk.raw      the newest content
+ *       base/disk.raw      the content from which the volume went on
+ *       versions/NAME/     the versions in between
+ */
+import { DISK_FILE, fileSize } from "../disk-file.ts";
+import {
+  branchName,
+  checkedBranch,
+  type KeptBranch,
+  type KeptBranches,
+  type OpenBranch,
+  parseBranchName,
+} from "../kept-branches.ts";
+import type { VolumeId } from "../names.ts";
+import type { BtrfsCli } from "./btrfs-cli.ts";
+import {
+  BtrfsVolume,
+  destroyAside,
+  holdsForeignData,
+  STAGING,
+  type StoredVersion,
+  type VolumeRecord,
+} from "./btrfs-volume.ts";
+
+type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes">;
+
+export class BtrfsKept implements KeptBranches {
+  readonly #btrfs: BtrfsCli;
+  readonly #path: string;
+
+  constructor(btrfs: BtrfsCli, path: string) {
+    this.#btrfs = btrfs;
+    this.#path = path;
+  }
+
+  /** Keeps all that the volume has after `base`, and changes nothing of it. @returns the folder, which is on the disk by then */
+  async make(
+    volume: BtrfsVolume,
+    { guest, replicaOf, versions }: VolumeRecord,
+    base: StoredVersion | undefined,
+    wallMs: number,
+    cause: KeptBranch["cause"] = replicaOf === undefined ? "NodeLost" : "NewerCopy",
+  ): Promise<string> {
+    const btrfs = this.#btrfs;
+    const staged = volume.staging("keep");
+    await btrfs.destroy(staged);
+    await btrfs.snapshot(
+      replicaOf === undefined ? volume.live : volume.version(versions.at(-1)?.name ?? ""),
+      `${staged}/last`,
+    );
+    if (base !== undefined) await btrfs.snapshot(volume.version(base.name), `${staged}/base`);
+    for (const { name, order } of versions)
+      if (order > (base?.order ?? 0)) await btrfs.snapshot(volume.version(name), `${staged}/versions/${name}`);
+    const written = base && (await btrfs.writtenBytes(`${staged}/last`, `${staged}/base`, volume.staging("compare")));
+    const whole = (await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0;
+    const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole) };
+    await btrfs.host.writeFileAtomic(`${staged}/branch.json`, `${JSON.stringify(record)}\n`, { mode: 0o600 });
+    const folder = this.#of(branchName(volume.id, wallMs));
+    await btrfs.host.folders.rename(staged, folder);
+    await btrfs.sync(this.#path);
+    return folder;
+  }
+
+  async list(): Promise<KeptBranch[]> {
+    const { host } = this.#btrfs;
+    await this.#btrfs.requireFileSystem(this.#path);
+    const branches: KeptBranch[] = [];
+    for (const branch of (await host.folders.list(this.#path)).flatMap((name) => parseBranchName(name) ?? [])) {
+      const folder = this.#of(branch.name);
+      const text = await host.readFile(`${folder}/branch.json`);
+      if (text === undefined) continue;
+      branches.push({
+        ...(JSON.parse(text.toString()) as BranchRecord),
+        ...branch,
+        hasForeignData: await holdsForeignData(host, branch.volume, folder),
+      });
+    }
+    return branches;
+  }
+
+  poolBytes(): Promise<number> {
+    return this.#btrfs.requireFileSystem(this.#path);
+  }
+
+  async keep(id: VolumeId, wallMs: number): Promise<void> {
+    const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
+    const record = await volume.require();
+    await this.make(volume, record, record.versions.at(-1), wallMs, "Replaced");
+  }
+
+  async open(name: string): Promise<OpenBranch> {
+    const [path, basePath] = [`${this.#of(name)}/last/${DISK_FILE}`, `${this.#of(name)}/base/${DISK_FILE}`];
+    return (await this.#btrfs.host.folders.isThere(basePath)) ? { path, basePath } : { path };
+  }
+
+  /** Nothing was mounted. */
+  async close(): Promise<void> {}
+
+  async destroy(name: string): Promise<void> {
+    await destroyAside(this.#btrfs, this.#of(name), `${this.#path}/${STAGING}/branch.remove`);
+  }
+
+  #of(name: string): string {
+    return `${this.#path}/${checkedBranch(name)}`;
+  }
+}

@@ -1,0 +1,84 @@
+import { QuorateError } from "../../../errors.ts";
+import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
+import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
+import type { BtrfsCli } from "./btrfs-cli.ts";
+import { requireStreamOf, STREAM_HEAD_BYTES } from "./btrfs-stream.ts";
+import { BtrfsVolume, type VolumeRecord, withMarks, withVersion } from "./btrfs-volume.ts";
+
+/**
+ * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a staging folder, which the
+ * command cannot leave, and joins its volume only when it is known to be whole.
+ */
+export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, stream: StreamOf): Promise<Receiving> {
+  const { folders } = btrfs.host;
+  const volume = new BtrfsVolume(btrfs, storage, id);
+  const { from, to } = stream;
+  if (from !== undefined) await requireEndsWith(btrfs, volume, await volume.require(), from);
+  else if ((await volume.read()) !== undefined)
+    throw new QuorateError("NameTaken", `${volume.path} exists already; nothing is received over it`);
+  const staging = volume.staging("receive");
+  const inbox = `${staging}/stream`;
+  await btrfs.destroy(staging);
+  await folders.make(inbox, 0o700);
+  let name = "";
+
+  const commit = async ({ job, guest, marks = [] }: Arrival) => {
+    const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
+    await requireWhole(btrfs, inbox, name, to);
+    const into = from === undefined ? new BtrfsVolume(btrfs, storage, id, `${staging}/volume`) : volume;
+    if (into !== volume) await into.make(undefined);
+    await into.change(async (record) => {
+      if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
+      if (record.versions.some((version) => version.name === name))
+        throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
+      // A read-only subvolume cannot be moved to another folder. Its snapshot has the same received UUID, and is on the disk with all its data.
+      await btrfs.snapshot(`${inbox}/${name}`, into.version(name));
+      return withMarks(
+        id,
+        withVersion({ ...record, ...says }, { id: to, name, heldBy: [checkedMaker(id, name)] }),
+        marks,
+      );
+    });
+    if (into !== volume) {
+      await folders.rename(into.path, volume.path);
+      await btrfs.sync(storage);
+    }
+    await btrfs.destroy(staging);
+  };
+  return {
+    command: { command: "btrfs", args: ["receive", "--chroot", "-e", inbox] },
+    headBytes: STREAM_HEAD_BYTES,
+    check: (head) => {
+      name = requireStreamOf(id, stream, head);
+    },
+    commit,
+    discard: () => btrfs.destroy(staging),
+  };
+}
+
+/** Btrfs takes a difference to any snapshot. But what the volume has after the base would be lost. */
+async function requireEndsWith(
+  btrfs: BtrfsCli,
+  volume: BtrfsVolume,
+  record: VolumeRecord,
+  base: string,
+): Promise<void> {
+  const newest = record.versions.at(-1);
+  if (newest?.id !== base)
+    throw new QuorateError("Diverged", `the newest snapshot of ${volume.path} is not the base of this difference`);
+  if (record.replicaOf !== undefined) return;
+  if ((await btrfs.writtenBytes(volume.live, volume.version(newest.name), volume.staging("compare"))) > 0)
+    throw new QuorateError(
+      "TargetModified",
+      `${volume.live} was written to after ${newest.name}; nothing of it is overwritten`,
+    );
+}
+
+async function requireWhole(btrfs: BtrfsCli, inbox: string, name: string, uuid: string): Promise<void> {
+  const isAlone = (await btrfs.host.folders.list(inbox)).join("/") === name;
+  if (!isAlone || !(await btrfs.holdsPlainDisk(`${inbox}/${name}`)))
+    throw new QuorateError("StreamRefused", `the source sent more than ${name}, no disk, or links or devices with it`);
+  const { receivedUuid, isReadOnly } = await btrfs.show(`${inbox}/${name}`);
+  if (receivedUuid !== uuid || !isReadOnly)
+    throw new QuorateError("StreamBroken", `${name} did not arrive whole; the next run sends again`);
+}

@@ -1,0 +1,154 @@
+import { randomUUID } from "node:crypto";
+import { QuorateError } from "../../../errors.ts";
+import { checkedJob, checkedMaker, type JobId, makerOf, type VolumeId } from "../names.ts";
+import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import type { CopyMark, VersionRef } from "../version.ts";
+import { type BtrfsCli, btrfsFailure } from "./btrfs-cli.ts";
+import type { BtrfsKept } from "./btrfs-kept.ts";
+import { receive } from "./btrfs-receive.ts";
+import {
+  BtrfsVolume,
+  holdsForeignData,
+  type StoredVersion,
+  type VolumeRecord,
+  withMarks,
+  withVersion,
+} from "./btrfs-volume.ts";
+
+/** Replication on btrfs. The id of a version is the UUID of the snapshot where it was made. Every copy has it as its received UUID. */
+export class BtrfsReplication implements ReplicationStorage {
+  readonly #btrfs: BtrfsCli;
+  readonly #path: string;
+  readonly #kept: BtrfsKept;
+
+  constructor(btrfs: BtrfsCli, path: string, kept: BtrfsKept) {
+    this.#btrfs = btrfs;
+    this.#path = path;
+    this.#kept = kept;
+  }
+
+  async atomicSnapshots(): Promise<boolean> {
+    return false;
+  }
+
+  async snapshot(ids: readonly VolumeId[], name: string, job: JobId): Promise<void> {
+    if (ids.some((id) => makerOf(id, name) !== job))
+      throw new QuorateError("NotOurs", `snapshot ${JSON.stringify(name)} is not named after job ${job}`);
+    for (const volume of ids.map((id) => this.#volume(id)))
+      await volume.change(async (record) => {
+        await this.#btrfs.snapshot(volume.live, volume.version(name));
+        const { uuid } = await this.#btrfs.show(volume.version(name));
+        return withVersion(record, { id: uuid, name, heldBy: [] });
+      });
+  }
+
+  send(id: VolumeId, { from, to }: Step): Command {
+    const volume = this.#volume(id);
+    const base = from === undefined ? [] : ["-p", volume.version(from.name)];
+    return { command: "btrfs", args: ["send", "-q", ...base, volume.version(to.name)] };
+  }
+
+  receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+    return receive(this.#btrfs, this.#path, id, stream);
+  }
+
+  mark(id: VolumeId, marks: readonly CopyMark[]): Promise<void> {
+    return this.#volume(id).change((record) => withMarks(id, record, marks));
+  }
+
+  hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
+    return this.#changeHolds(id, names, (heldBy) => [...new Set([...heldBy, checkedJob(job, id.vmid)])]);
+  }
+
+  release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
+    return this.#changeHolds(id, names, (heldBy) => heldBy.filter((holder) => holder !== job));
+  }
+
+  async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
+    for (const { name } of refs) checkedMaker(id, name);
+    const unwanted = new Map(refs.map((ref) => [ref.name, ref.id]));
+    const kept: string[] = [];
+    const rest = (version: StoredVersion): StoredVersion[] => {
+      const { name } = version;
+      if (!unwanted.has(name)) return [version];
+      if (unwanted.get(name) !== version.id)
+        throw new QuorateError(
+          "NotOurs",
+          `${name} has UUID ${version.id}, not ${unwanted.get(name)}; it is left alone`,
+        );
+      const heldBy = version.heldBy.filter((holder) => holder !== job && holder !== makerOf(id, name));
+      if (heldBy.length === 0) return [];
+      kept.push(name);
+      return [{ ...version, heldBy }];
+    };
+    await this.#volume(id).change((record) => ({ ...record, versions: record.versions.flatMap(rest) }));
+    return { kept };
+  }
+
+  rollBack(id: VolumeId, _job: JobId, to: VersionRef): Promise<void> {
+    const volume = this.#volume(id);
+    return volume.change((record) => ({ ...requireCopy(volume, record), versions: upTo(volume, record, to) }));
+  }
+
+  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+    const volume = this.#volume(id);
+    const replicaOf = checkedJob(job, id.vmid);
+    let kept = "";
+    await volume.change(async (record) => {
+      const { tookOverAt: _, ...rest } = ranElsewhere ? record : requireCopy(volume, record);
+      const versions = upTo(volume, record, to);
+      kept = await this.#kept.make(volume, record, versions.at(-1), wallMs);
+      return { ...rest, incarnation: randomUUID(), replicaOf, versions };
+    });
+    return kept;
+  }
+
+  /** A volume never loses its name here. An interrupted `branchOff` is made again. */
+  async finishBranch(): Promise<boolean> {
+    return false;
+  }
+
+  async setAside(id: VolumeId, wallMs: number): Promise<string> {
+    const volume = this.#volume(id);
+    const kept = await this.#kept.make(volume, await volume.require(), undefined, wallMs);
+    await volume.destroy();
+    return kept;
+  }
+
+  async remove(id: VolumeId, job: JobId): Promise<void> {
+    const volume = this.#volume(id);
+    const record = await volume.read();
+    for (const purpose of ["receive", "remove"] as const) await this.#btrfs.destroy(volume.staging(purpose));
+    if (record === undefined) return;
+    if (record.replicaOf !== job)
+      throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
+    if (await holdsForeignData(this.#btrfs.host, id, volume.path))
+      throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
+    await volume.destroy();
+  }
+
+  failure(error: QuorateError): QuorateError {
+    return btrfsFailure(error);
+  }
+
+  #changeHolds(id: VolumeId, names: readonly string[], next: (heldBy: readonly JobId[]) => JobId[]): Promise<void> {
+    const changed = (version: StoredVersion) =>
+      names.includes(version.name) ? { ...version, heldBy: next(version.heldBy) } : version;
+    return this.#volume(id).change((record) => ({ ...record, versions: record.versions.map(changed) }));
+  }
+
+  #volume(id: VolumeId): BtrfsVolume {
+    return new BtrfsVolume(this.#btrfs, this.#path, id);
+  }
+}
+
+function requireCopy({ path }: BtrfsVolume, record: VolumeRecord): VolumeRecord {
+  if (record.replicaOf !== undefined) return record;
+  throw new QuorateError("NotOurs", `${path} is no copy but a guest's own data; it is left as it is`);
+}
+
+function upTo({ path }: BtrfsVolume, { versions }: VolumeRecord, to: VersionRef): StoredVersion[] {
+  const index = versions.findIndex(({ id }) => id === to.id);
+  if (index >= 0) return versions.slice(0, index + 1);
+  throw new QuorateError("DataMissing", `${path} has no snapshot ${to.name} (UUID ${to.id}) to go back to`);
+}

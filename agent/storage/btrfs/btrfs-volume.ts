@@ -1,0 +1,170 @@
+/**
+ * One volume on a btrfs:
+ *
+ *     vm-100-root/
+ *       volume.json        whose it is, and its versions with their holds and marks
+ *       live/disk.raw      a subvolume. A copy has none
+ *       versions/NAME/     read-only snapshots
+ *
+ * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an interruption leaves at most a
+ * subvolume that the file does not name, and the next change removes it.
+ */
+import { randomUUID } from "node:crypto";
+import { QuorateError } from "../../../errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { VolumeState } from "../driver.ts";
+import { marked } from "../guarantee.ts";
+import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName } from "../names.ts";
+import type { CopyMark, Version } from "../version.ts";
+import type { BtrfsCli } from "./btrfs-cli.ts";
+
+/** Below the storage's path: what is not complete yet, or not any more. */
+export const STAGING = ".quorate-staging";
+
+export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "createdAt" | "newestOn"> {
+  readonly heldBy: readonly JobId[];
+}
+
+/** The content of `volume.json`. */
+export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt"> {
+  readonly incarnation: string;
+  /** The `order` of the next version. */
+  readonly next: number;
+  readonly versions: readonly StoredVersion[];
+}
+
+export class BtrfsVolume {
+  /** The last change of each volume that was asked for, by its path. */
+  static readonly #turns = new WeakMap<Host, Map<string, Promise<unknown>>>();
+  readonly id: VolumeId;
+  readonly path: string;
+  readonly live: string;
+  readonly recordFile: string;
+  readonly #btrfs: BtrfsCli;
+  readonly #storage: string;
+
+  /** @param folder where it is, if not in its place yet */
+  constructor(btrfs: BtrfsCli, storage: string, id: VolumeId, folder = `${storage}/${volumeName(id)}`) {
+    this.#btrfs = btrfs;
+    this.#storage = storage;
+    this.id = id;
+    this.path = folder;
+    this.live = `${folder}/live`;
+    this.recordFile = `${folder}/volume.json`;
+  }
+
+  /** @throws QuorateError NotOurs */
+  version(name: string): string {
+    checkedMaker(this.id, name);
+    return `${this.path}/versions/${name}`;
+  }
+
+  staging(purpose: "receive" | "compare" | "keep" | "remove"): string {
+    return `${this.#storage}/${STAGING}/${volumeName(this.id)}.${purpose}`;
+  }
+
+  /** Without the versions that somebody has deleted. Undefined: there is no such volume. @throws QuorateError StorageMissing, StorageFailed */
+  async read(): Promise<VolumeRecord | undefined> {
+    const { host } = this.#btrfs;
+    const text = await host.readFile(this.recordFile);
+    const present = new Set(await host.folders.list(`${this.path}/versions`));
+    if (text === undefined && present.size === 0 && !(await host.folders.isThere(this.live))) {
+      await this.#btrfs.requireFileSystem(this.#storage);
+      return undefined;
+    }
+    try {
+      const record = JSON.parse(String(text)) as VolumeRecord;
+      return { ...record, versions: record.versions.filter(({ name }) => present.has(name)) };
+    } catch (cause) {
+      const message = `${this.recordFile} is missing or damaged, so nothing of the volume is used or changed; put the file back, or rename the folder`;
+      throw new QuorateError("StorageFailed", message, { cause });
+    }
+  }
+
+  /** @throws QuorateError DataMissing */
+  async require(): Promise<VolumeRecord> {
+    const record = await this.read();
+    if (record !== undefined) return record;
+    throw new QuorateError("DataMissing", `volume ${volumeName(this.id)} is not on this host: no ${this.path}`);
+  }
+
+  /** Makes the volume, without a disk and versions. */
+  async make(guest: string | undefined): Promise<void> {
+    await this.#btrfs.host.folders.make(this.path, 0o700);
+    await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...(guest === undefined ? {} : { guest }) });
+  }
+
+  /** Replaces the record. Changes of one volume wait for each other. @throws QuorateError DataMissing */
+  change(next: (record: VolumeRecord) => VolumeRecord | Promise<VolumeRecord>): Promise<void> {
+    const turns = BtrfsVolume.#turns.get(this.#btrfs.host) ?? new Map<string, Promise<unknown>>();
+    BtrfsVolume.#turns.set(this.#btrfs.host, turns);
+    const work = async () => {
+      const before = await this.require();
+      await this.#sweep(before);
+      const after = await next(before);
+      if (JSON.stringify(after) === JSON.stringify(before)) return;
+      await this.#write(after);
+      await this.#sweep(after);
+    };
+    const done = (turns.get(this.path) ?? Promise.resolve()).then(work, work);
+    turns.set(this.path, done);
+    return done;
+  }
+
+  /** Removes the volume with all that is in it. It loses its name first, so that nobody finds half of it. */
+  async destroy(): Promise<void> {
+    await destroyAside(this.#btrfs, this.path, this.staging("remove"));
+  }
+
+  #write(record: VolumeRecord): Promise<void> {
+    return this.#btrfs.host.writeFileAtomic(this.recordFile, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600 });
+  }
+
+  async #sweep({ versions, replicaOf }: VolumeRecord): Promise<void> {
+    const named = new Set(versions.map(({ name }) => name));
+    for (const name of await this.#btrfs.host.folders.list(`${this.path}/versions`))
+      if (!named.has(name) && makerOf(this.id, name) !== undefined) await this.#btrfs.destroy(this.version(name));
+    if (replicaOf !== undefined) await this.#btrfs.destroy(this.live);
+  }
+}
+
+/** Moves a folder to `aside`, and destroys it there, with what an interrupted call has left. */
+export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: string): Promise<void> {
+  await btrfs.destroy(aside);
+  await btrfs.host.folders.make(aside, 0o700);
+  await btrfs.host.folders.rename(folder, `${aside}/gone`);
+  await btrfs.destroy(aside);
+}
+
+/** Whether a person has put something into the folder of a volume or of a kept branch. */
+export async function holdsForeignData({ folders }: Host, id: VolumeId, folder: string): Promise<boolean> {
+  const isOurs = (name: string) => /^(live|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
+  const versions = await folders.list(`${folder}/versions`);
+  return !(await folders.list(folder)).every(isOurs) || versions.some((name) => makerOf(id, name) === undefined);
+}
+
+export function versionsOf(id: VolumeId, { versions }: VolumeRecord): Version[] {
+  return versions.map(({ heldBy, ...version }) => ({
+    ...version,
+    job: checkedMaker(id, version.name),
+    holds: heldBy.length,
+  }));
+}
+
+/** Btrfs does not send the time of a snapshot. So it is taken from the name, on every node. */
+export function withVersion(
+  record: VolumeRecord,
+  version: Pick<StoredVersion, "id" | "name" | "heldBy">,
+): VolumeRecord {
+  const stored = { ...version, order: record.next, createdAt: timeInName(version.name) / 1000 };
+  return { ...record, next: record.next + 1, versions: [...record.versions, stored] };
+}
+
+export function withMarks(id: VolumeId, record: VolumeRecord, marks: readonly CopyMark[]): VolumeRecord {
+  const changed = new Map(marked(versionsOf(id, record), marks).map(({ version, newestOn }) => [version.id, newestOn]));
+  const versions = record.versions.map(({ newestOn: before = [], ...version }) => {
+    const newestOn = changed.get(version.id) ?? before;
+    return newestOn.length === 0 ? version : { ...version, newestOn };
+  });
+  return { ...record, versions };
+}

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import {
+  branchConformance,
+  carry,
+  made,
+  replicationConformance,
+  type StoragesUnderTest,
+  snapshot,
+  storageConformance,
+} from "../testing/conformance.ts";
+import { btrfsMissing, startBtrfsHost } from "../testing/index.ts";
+import { openStorage } from "../testing/open-storage.ts";
+
+const skip = btrfsMissing();
+
+async function open(): Promise<StoragesUnderTest> {
+  const machine = await startBtrfsHost("here", "there");
+  const { host } = machine;
+  const storage = (path: string) => openStorage(host, { name: "tank", type: "Btrfs", path });
+  return {
+    host,
+    here: storage("/run/here"),
+    there: storage("/run/there"),
+    close: async () => machine[Symbol.asyncDispose](),
+  };
+}
+
+for (const conformance of [storageConformance, replicationConformance, branchConformance])
+  conformance("Btrfs", open, skip);
+
+describe("btrfs", { skip }, () => {
+  let on: StoragesUnderTest;
+  before(async () => {
+    on = await open();
+  });
+  after(() => on?.close());
+  const sh = async (line: string) => (await on.host.run("sh", ["-ec", line], { timeoutMs: 60_000 })).stdout.trim();
+
+  it("never takes the half of a stream for a version, also when nobody noticed the failure", async () => {
+    const { root, path } = await made(on, 141);
+    await sh(`dd if=/dev/urandom of=${path} bs=1M count=1 conv=notrunc`);
+    const first = await snapshot(on.here, root, 1);
+    await sh(`btrfs send -f /run/stream /run/here/vm-141-root/versions/${first.name}`);
+    const receiving = (await on.there.replication?.receive(root, { to: first.id })) ?? assert.fail();
+    receiving.check((await on.host.readFile("/run/stream")) ?? assert.fail());
+    await sh(`head -c 500000 /run/stream | btrfs ${receiving.command.args.join(" ")} || true`);
+    await assert.rejects(receiving.commit({ job: "141-0" }), { reason: "StreamBroken" });
+    assert.equal((await on.there.inspect([root]))[0]?.exists, false);
+    await carry(on, root, { to: first });
+    assert.equal(await sh("ls /run/there/.quorate-staging"), "");
+  });
+
+  it("refuses a disk that leads to a file of the host", async () => {
+    const { root, path } = await made(on, 142);
+    await sh(`ln -sf /etc/shadow ${path}`);
+    await assert.rejects(carry(on, root, { to: await snapshot(on.here, root, 1) }), { reason: "StreamRefused" });
+  });
+
+  it("sends differences there and back, over a disk that only changed its owner, and not over one with a new hole", async () => {
+    let { root, path } = await made(on, 143);
+    let from = await snapshot(on.here, root, 1);
+    await carry(on, root, { to: from });
+    let way = on;
+    for (const number of [2, 3, 4, 5]) {
+      await sh(number < 5 ? `chown ${number} ${path}` : `fallocate -p -l 4096 ${path}`);
+      way = { ...way, here: way.there, there: way.here };
+      ({ path } = await way.here.activate(root, root.guest));
+      await sh(`printf ${number} | dd of=${path} bs=1 seek=${number} conv=notrunc`);
+      const to = await snapshot(way.here, root, number);
+      if (number < 5) await carry(way, root, { from, to });
+      else await assert.rejects(carry(way, root, { from, to }), { reason: "TargetModified" });
+      from = to;
+    }
+    assert.equal(await sh(`head -c 6 ${path}`), "fi2345");
+  });
+
+  it("changes nothing of a volume whose record is lost, and takes no other file system for an empty storage", async () => {
+    const { root, path } = await made(on, 144);
+    await sh("rm /run/here/vm-144-root/volume.json");
+    await assert.rejects(on.here.ensureVolume(root, { sizeBytes: 512 }), { reason: "StorageFailed" });
+    assert.equal(await sh(`head -c 5 ${path}`), "first");
+    const unmounted = openStorage(on.host, { name: "tank", type: "Btrfs", path: "/run" });
+    await assert.rejects(unmounted.inspect([root]), { reason: "StorageMissing" });
+  });
+});

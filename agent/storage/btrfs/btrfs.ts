@@ -1,0 +1,111 @@
+import { QuorateError } from "../../../errors.ts";
+import type { Host } from "../../host/index.ts";
+import { DISK_FILE, ensureDiskFile, isWritable } from "../disk-file.ts";
+import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { marksOfTakeOver } from "../guarantee.ts";
+import { requireGuest } from "../guest-mark.ts";
+import { checkedPath, checkedUid, type VolumeId, volumeOf } from "../names.ts";
+import { BtrfsCli } from "./btrfs-cli.ts";
+import { BtrfsKept } from "./btrfs-kept.ts";
+import { BtrfsReplication } from "./btrfs-replication.ts";
+import { BtrfsVolume, type VolumeRecord, versionsOf, withMarks } from "./btrfs-volume.ts";
+
+/** Volumes on a btrfs. A copy has only read-only snapshots. `activate` makes a writable one of the newest. */
+export class BtrfsStorage implements StorageDriver {
+  readonly type = "Btrfs";
+  readonly shared = false;
+  readonly name: string;
+  readonly replication: BtrfsReplication;
+  readonly branches: BtrfsKept;
+  readonly #btrfs: BtrfsCli;
+  readonly #path: string;
+
+  constructor(host: Host, config: { readonly name: string; readonly path: string }) {
+    this.name = config.name;
+    this.#path = checkedPath(config.name, config.path);
+    this.#btrfs = new BtrfsCli(host);
+    this.branches = new BtrfsKept(this.#btrfs, this.#path);
+    this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
+  }
+
+  async ensureVolume(
+    id: VolumeId,
+    options: { sizeBytes: number; image?: string; guest?: string },
+  ): Promise<{ path: string }> {
+    const { host } = this.#btrfs;
+    const volume = this.#volume(id);
+    const record = await volume.read();
+    requireOwner(volume, record, options.guest);
+    if (record?.replicaOf !== undefined)
+      throw new QuorateError(
+        "VolumeIsReplica",
+        `${volume.path} is a copy of job ${record.replicaOf}; it is not a new volume`,
+      );
+    if (record === undefined) await volume.make(options.guest);
+    if (!(await host.folders.isThere(volume.live))) await this.#btrfs.create(volume.live);
+    return { path: await ensureDiskFile(host, volume.live, options) };
+  }
+
+  async requireGuest(id: VolumeId, guest: string | undefined): Promise<void> {
+    const volume = this.#volume(id);
+    requireOwner(volume, await volume.read(), guest);
+  }
+
+  async activate(id: VolumeId, guest?: string): Promise<{ path: string }> {
+    const { host } = this.#btrfs;
+    const volume = this.#volume(id);
+    await volume.change(async (record) => {
+      requireOwner(volume, record, guest);
+      const { replicaOf, ...own } = record;
+      if (replicaOf === undefined) return record;
+      const newest = record.versions.at(-1);
+      if (newest === undefined) throw new QuorateError("DataMissing", `the copy ${volume.path} has no snapshot left`);
+      await this.#btrfs.snapshot(volume.version(newest.name), volume.live, "Writable");
+      return withMarks(id, { ...own, tookOverAt: newest.order }, marksOfTakeOver(versionsOf(id, record)));
+    });
+    const path = `${volume.live}/${DISK_FILE}`;
+    if (!(await host.folders.isThere(path)))
+      throw new QuorateError("DataMissing", `${volume.path} is there, but not ${path}`);
+    if (await isWritable(host, path)) return { path };
+    throw new QuorateError("NotWritable", `${path} cannot be written; btrfs turns read-only after an error, see dmesg`);
+  }
+
+  /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */
+  async deactivate(): Promise<void> {}
+
+  inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
+    return Promise.all(
+      ids.map(async (id) => {
+        const record = await this.#volume(id).read();
+        if (record === undefined) return { id, exists: false, versions: [] };
+        const { next: _, ...said } = record;
+        return { ...said, id, exists: true, versions: versionsOf(id, record) };
+      }),
+    );
+  }
+
+  async list(): Promise<FoundVolume[]> {
+    await this.#btrfs.requireFileSystem(this.#path);
+    const ids = (await this.#btrfs.host.folders.list(this.#path)).flatMap((name) => volumeOf(name) ?? []);
+    return (await this.inspect(ids)).filter(({ exists }) => exists);
+  }
+
+  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+    const volume = this.#volume(id);
+    if (!from.includes((await volume.read())?.guest ?? "")) return false;
+    await volume.change((record) => ({ ...record, guest: checkedUid(to) }));
+    return true;
+  }
+
+  #volume(id: VolumeId): BtrfsVolume {
+    return new BtrfsVolume(this.#btrfs, this.#path, id);
+  }
+}
+
+function requireOwner(
+  { path, recordFile }: BtrfsVolume,
+  record: VolumeRecord | undefined,
+  guest: string | undefined,
+): void {
+  requireGuest(path, record?.guest, guest, `sed -i s/${record?.guest}/${guest ?? "<uid>"}/ ${recordFile}`);
+}

@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { systemClock } from "../../clock.ts";
+import type { RecoveryPoint } from "../../crds/index.ts";
+import { Installed } from "../installed/index.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { addNetwork, moveLink } from "./membership.ts";
+import { sceneOf, unlessLong } from "./scene.ts";
+import { Timeline, untilRecovered } from "./timeline.ts";
+
+const skip = unlessLong("failover.lab.test.ts goes there and back once");
+const ROUNDS = 10;
+const JOB = "web1.n2";
+/** The guest's third and fourth disk, as its host has them. Its second one is the witness. */
+const DISKS = { zfs: "/srv/tank/vm-100-zfs/disk.raw", btrfs: "/srv/btrfs/vm-100-btrfs/live/disk.raw" };
+const VOLUMES = { root: "trees", witness: "tank", zfs: "tank", btrfs: "trees" };
+
+async function install(lab: Lab): Promise<Installed> {
+  const installed = await Installed.install(lab);
+  const storages = [
+    { name: "tank", type: "ZFS", dataset: "tank/guests" },
+    { name: "trees", type: "Btrfs", path: "/srv/btrfs" },
+  ];
+  const volumes = Object.entries(VOLUMES).map(([name, storageName]) => ({
+    name,
+    storageName,
+    size: name === "root" ? "64Mi" : "4Mi",
+  }));
+  const changes: Record<string, object> = { Cluster: { storages }, Guest: { volumes } };
+  await installed.applyExamples((object) => {
+    if (object.kind === "ReplicationJob" && object.metadata.name !== JOB) return undefined;
+    return object.kind in changes ? { ...object, spec: { ...object.spec, ...changes[object.kind] } } : object;
+  });
+  await installed.untilRunning("web1", 180_000, "n1");
+  await installed.replicate(JOB);
+  return installed;
+}
+
+/** One in each sector. */
+async function recordsIn(host: LabHost, disk = ""): Promise<string[]> {
+  return (await host.output("sh", ["-c", `tr -d '\\0' <${disk}`])).split("\n").filter(Boolean);
+}
+
+function assertBeginsWith(all: readonly string[], first: readonly string[], what: string): void {
+  assert.deepEqual(all.slice(0, first.length), first, what);
+}
+
+describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () => {
+  const scene = sceneOf("there-and-back", install);
+  const points = (...words: string[]) => scene().installed.plugin("recovery-points", ...words);
+  /** Of each disk, from the last round. */
+  const kept = new Map<string, { name: string; records: string[] }>();
+
+  it(`fails over and goes home ${ROUNDS} times: each record is in the guest or in a RecoveryPoint`, async () => {
+    const { lab, installed, watch } = scene();
+    const home = lab.host("n1");
+    // A record is written to the second disk only when the first has it. So both have all but the last.
+    const durable = async () => (await recordsIn(home, DISKS.btrfs)).slice(0, -1);
+    for (let round = 1; round <= ROUNDS; round++) {
+      const write = `for d in vdc vdd; do echo $n.${round} | dd of=/dev/$d seek=$n conv=sync,notrunc,fsync; done`;
+      const next = (await recordsIn(home, DISKS.btrfs)).length;
+      await installed.inGuest(
+        home,
+        "web1",
+        `(n=${next}; while sleep 0.1; do ${write}; n=$((n+1)); done >/dev/null 2>&1 &)`,
+        90_000,
+      );
+      await waitFor(async () => (await durable()).length > next, 30_000, "new records");
+      const replicated = await durable();
+      assert.equal((await installed.replicate(JOB)).status?.lastRun?.full, false);
+      // The cut may come before, in, or after one more run.
+      await installed.patch("replicationjob", JOB, { runNow: `round ${round}` });
+      const afterMs = Math.round(Math.random() * 4_000);
+      await systemClock.sleep(afterMs);
+      const timeline = new Timeline(`there and back ${round}`);
+      await home.cut();
+      await systemClock.sleep(3_000);
+      const written = await durable();
+      await untilRecovered(installed, home, timeline);
+      await home.heal();
+      await home.powerOn();
+      await installed.untilRunning("web1", 180_000, home.name);
+      timeline.mark(`at home (cut ${afterMs} ms after a run was asked for)`);
+      timeline.record();
+
+      const here = await installed.untilRecoveryPoints(home.name, round * Object.keys(VOLUMES).length);
+      for (const [volume, disk] of Object.entries(DISKS)) {
+        const name = here.findLast(({ status }) => status?.volumeName === volume)?.metadata.name ?? "";
+        await points("inspect", name);
+        const records = await recordsIn(home, (await installed.get<RecoveryPoint>("recoverypoint", name)).status?.path);
+        const present = await recordsIn(home, disk);
+        assertBeginsWith(present, replicated, `${volume}: what was replicated is in the guest`);
+        assertBeginsWith(records, written, `${volume}: all that was written is kept`);
+        assertBeginsWith(records, present, `${volume}: the guest has nothing else`);
+        assert.ok(records.length > present.length && records.every((record, n) => record.startsWith(`${n}.`)));
+        kept.set(disk, { name, records });
+      }
+    }
+    assert.equal(watch.most, 1);
+  });
+
+  it("gets back what it had lost by a promotion, but only while it is stopped, and its copy follows", async () => {
+    const { lab, installed } = scene();
+    assert.equal(kept.size, 2);
+    for (const { name } of kept.values()) await assert.rejects(points("promote", name), /web1 runs on n1/);
+    await installed.plugin("stop", "web1");
+    await waitFor(async () => (await installed.resource()).status?.state === "Stopped", 90_000, "web1 to stop");
+    for (const verb of ["promote", "discard"]) for (const { name } of kept.values()) await points(verb, name);
+    await installed.plugin("start", "web1");
+    await installed.untilRunning("web1", 60_000);
+    assert.equal((await installed.replicate(JOB)).status?.lastRun?.full, false);
+    await installed.patch("haresource", "web1", { failback: "Never" });
+    await installed.migrate("web1", "n2");
+    await installed.untilRunning("web1", 120_000, "n2");
+    for (const [disk, { records }] of kept) assert.deepEqual(await recordsIn(lab.host("n2"), disk), records);
+  });
+
+  it("is replicated off corosync's link, over that when the other is dead, and in networks that are new", async () => {
+    const { lab, installed } = scene();
+    const [from, to] = [lab.host("n2"), lab.host("n1")];
+    const goesTo = async (address: string) => {
+      const ended = () => from.output("ss", ["-Htn", "state", "all", "dst", `${address}:8472`]);
+      const before = await ended();
+      await installed.replicate(JOB);
+      assert.ok(![before, ""].includes(await ended()), `no connection to ${address}`);
+    };
+    await goesTo(to.address(1));
+    await to.cut({ link: 1 });
+    await goesTo(to.address(0));
+    await to.heal();
+    await addNetwork(lab, 7);
+    await moveLink(installed, 1, 7, ["n1", "n2"]);
+    await waitFor(() => goesTo("10.7.1.1").then(() => true), 60_000, "a run over the link that has moved");
+    await installed.patch("cluster", "lab", { migration: { network: "10.7.0.0/24" } });
+    await waitFor(() => goesTo("10.7.0.1").then(() => true), 60_000, "a run over the network for copies");
+  });
+});

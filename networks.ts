@@ -1,0 +1,13 @@
+import { BlockList, isIPv6 } from "node:net";
+
+export function familyOf(address: string): "ipv4" | "ipv6" {
+  return isIPv6(address) ? "ipv6" : "ipv4";
+}
+
+/** False for what is no address. @param network a valid CIDR */
+export function isInNetwork(address: string, network: string): boolean {
+  const [base = "", bits] = network.split("/");
+  const list = new BlockList();
+  list.addSubnet(base, Number(bits), familyOf(base));
+  return list.check(address, familyOf(address));
+}
