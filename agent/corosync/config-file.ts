@@ -7,6 +7,7 @@ import { requireAllowedConf } from "./conf-allowed.ts";
 import { type ConfSummary, summarizeConf } from "./conf-text.ts";
 import { keepForeignFile, keepForeignUsers, requireLoadedConf } from "./foreign-files.ts";
 import { checkHostName } from "./host-name.ts";
+import { needsRestart } from "./missed-changes.ts";
 import { judgePresentConf, type PresentConf } from "./present-conf.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 
@@ -28,6 +29,8 @@ export interface WantedConfig {
   /** The corosync key. It is written when it differs, and only while corosync does not run. Never part of a message. */
   authkey?: Uint8Array;
   permit?: WritePermit;
+  /** Stops corosync, writes, and starts it again. With this, a host that has missed changes (`needsRestart`) needs no permit. */
+  restart?: (write: () => Promise<void>) => Promise<void>;
   /** A person gave up the cluster that this host was configured for by others. */
   replacesForeign?: boolean;
 }
@@ -44,8 +47,8 @@ export interface WantedConfig {
 export type WritePermit = "Quorate" | "Stopped" | "OldKey" | "Override";
 
 export interface AppliedConfig {
-  /** `Unchanged`: written and running already. `Written`: corosync does not run (or answer) and reads it when it starts. `Loaded`: it runs. */
-  outcome: "Unchanged" | "Written" | "Loaded";
+  /** `Unchanged`: written and running already. `Written`: corosync does not run (or answer) and reads it when it starts. `Loaded`, `Restarted`: it runs. */
+  outcome: "Unchanged" | "Written" | "Loaded" | "Restarted";
   version: number;
 }
 
@@ -81,7 +84,8 @@ export async function applyConfig(
   }
   const present: PresentConf = isWritten ? { kind: "Own", summary: next } : judgePresentConf(oldText);
   const old = continued(present, next, wanted, keyDiffers, quorum);
-  checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
+  const restart = isRunning && needsRestart(oldText, wanted.conf, quorum.quorate) ? wanted.restart : undefined;
+  if (restart === undefined) checkPermit(wanted.permit ?? "Quorate", quorum, oldText);
   if (keyDiffers && quorum.state !== "Stopped") throw keyInUse();
   if (!isWritten) checkSuccession(next, old);
   // The members use the key that this host has. With another key, the host would be alone after the next start of corosync.
@@ -96,7 +100,12 @@ export async function applyConfig(
     await keepForeignFile(host, AUTHKEY_PATH);
     await host.writeFileAtomic(AUTHKEY_PATH, wanted.authkey, { mode: 0o400 });
   }
-  if (!isWritten) await host.writeFileAtomic(CONF_PATH, wanted.conf, { mode: 0o644, backup: BACKUP_PATH });
+  const write = () => host.writeFileAtomic(CONF_PATH, wanted.conf, { mode: 0o644, backup: BACKUP_PATH });
+  if (restart !== undefined) {
+    await restart(write);
+    return { outcome: "Restarted", version: next.configVersion };
+  }
+  if (!isWritten) await write();
   if (!isRunning) return { outcome: "Written", version: next.configVersion };
   try {
     await load(host, next.configVersion, wanted.nodeId, clock);

@@ -6,10 +6,9 @@ export {
   hasForeignConf,
 } from "./config-file.ts";
 export { CorosyncSight } from "./corosync-sight.ts";
-export { needsRestart } from "./missed-changes.ts";
 export { needOnlyMajority } from "./needed-votes.ts";
 export { judgePresentConf, type PresentConf } from "./present-conf.ts";
 export type { Quorum } from "./quorum.ts";
 export { replaceKey } from "./replace-key.ts";
-export { careForCorosync, QDEVICE_UNIT, startCorosync, stopCorosync, wipeCorosync } from "./service.ts";
+export { careForCorosync, QDEVICE_UNIT, startCorosync, whileCorosyncIsStopped, wipeCorosync } from "./service.ts";
 export { type CorosyncStatus, type LinkStatus, readVersion } from "./status.ts";

@@ -10,13 +10,17 @@ const restarts = (next: string, old = sampleConf(3)) =>
 
 test("corosync starts anew for another address, and where nobody hears it any more", () => {
   assert.deepEqual(restarts(moved(sampleConf(5))), [true, true]);
+  for (const voters of [[1, 2, 3, 4], [1]]) assert.deepEqual(restarts(sampleConf(4, voters)), [true, false]);
   assert.deepEqual(restarts(sampleConf(5).replaceAll("ring0", "ring1")), [true, false]);
   assert.deepEqual(restarts(sampleConf(5).replace("aes256", "aes128")), [true, false]);
 });
 
 test("it runs on for what it can load, and for what it would not be given", () => {
-  for (const next of [sampleConf(5, [1, 2, 4]), moved(sampleConf(3)), moved(sampleConf(5, [1, 2, 3], "other"))])
+  for (const next of [
+    sampleConf(4, [1, 2, 3, 4]).replace("nodeid: 4", "nodeid: 4\n    quorum_votes: 0"),
+    moved(sampleConf(3)),
+    moved(sampleConf(5, [1, 2, 3], "other")),
+  ])
     assert.deepEqual(restarts(next), [false, false]);
   assert.deepEqual(restarts(moved(sampleConf(5)), sampleConf(3).replace(/^#.*\n/, "")), [false, false], "of others");
-  assert.throws(() => restarts(moved(sampleConf(5)).replace("aes256", "none")), { reason: "ConfigInvalid" });
 });

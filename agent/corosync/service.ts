@@ -39,6 +39,16 @@ export async function stopCorosync(host: Host): Promise<void> {
   await stopUnit(host, UNIT, { disable: true });
 }
 
+/** Stops corosync for the work, and starts it again whatever came of that. */
+export async function whileCorosyncIsStopped(host: Host, work: () => Promise<void>): Promise<void> {
+  try {
+    await stopUnit(host, UNIT, { disable: false });
+    await work();
+  } finally {
+    await startCorosync(host);
+  }
+}
+
 /**
  * Resets the host to one that was never in a cluster: corosync is off, and its configuration, key and ring state are removed. The caller has
  * made sure that no guest runs here and that this was requested for this host.

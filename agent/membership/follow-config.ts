@@ -11,11 +11,10 @@ import {
   careForCorosync,
   hasForeignConf,
   needOnlyMajority,
-  needsRestart,
   type Quorum,
   replaceKey,
   startCorosync,
-  stopCorosync,
+  whileCorosyncIsStopped,
   wipeCorosync,
 } from "../corosync/index.ts";
 import type { Host } from "../host/index.ts";
@@ -111,8 +110,7 @@ export async function followConfig(
     // A reload now would part the members that have the new file from the others.
     if (published.key?.replaces !== undefined && quorum.state !== "Stopped" && !published.overrideActive)
       return runsAlready(input, published.version) ? loaded : undefined;
-    const isStopped = quorum.state === "Stopped" || (await stopIfLeftBehind(host, published, quorum, log));
-    const stopped = isStopped ? "Stopped" : "Quorate";
+    const stopped = quorum.state === "Stopped" ? "Stopped" : "Quorate";
     const permit = published.overrideActive ? "Override" : hasOldKey ? "OldKey" : stopped;
     const applied = await applyConfig(
       host,
@@ -122,11 +120,12 @@ export async function followConfig(
         nodeId,
         authkey,
         permit,
+        restart: (write) => whileCorosyncIsStopped(host, write),
         replacesForeign: input.replacesForeign,
       },
       clock,
     );
-    if (isStopped) await startCorosync(host);
+    if (quorum.state === "Stopped") await startCorosync(host);
     if (applied.outcome !== "Unchanged")
       log.info({ version: applied.version, outcome: applied.outcome }, "corosync configuration applied");
     return loaded;
@@ -140,20 +139,6 @@ export async function followConfig(
       loadTime,
     };
   }
-}
-
-/** @returns whether corosync was stopped, so that it can start with the published configuration */
-async function stopIfLeftBehind(
-  host: Host,
-  { conf, version }: Published,
-  quorum: Quorum,
-  log: Logger,
-): Promise<boolean> {
-  if (quorum.state !== "Running") return false;
-  if (!needsRestart((await host.readFile(CONF_PATH))?.toString(), conf, quorum.quorate)) return false;
-  log.warn({ version }, "links or encryption changed while this host was away: corosync starts anew");
-  await stopCorosync(host);
-  return true;
 }
 
 /** Uses the state that is already known, so no program has to be started. */

@@ -6,8 +6,9 @@ import { readQuorum } from "../../agent/corosync/quorum.ts";
 import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
 import { renderCorosync } from "./render.ts";
 
-function pair(version: number, votesOfSecond: number): string {
-  const nodes = [1, votesOfSecond].map((votes, index) => {
+/** The first host has one vote. */
+function confOf(version: number, ...others: readonly number[]): string {
+  const nodes = [1, ...others].map((votes, index) => {
     const nodeId = index + 1;
     return { name: `n${nodeId}`, nodeId, votes, addresses: [{ link: 0, address: `10.9.0.${nodeId}` }] };
   });
@@ -37,7 +38,7 @@ test("the second host gets its vote and gives it up, whichever host loads that f
       );
   };
   for (const node of nodes) {
-    await node.configure(pair(1, 0));
+    await node.configure(confOf(1, 0));
     node.start();
   }
   await untilQuorate(1);
@@ -46,9 +47,37 @@ test("the second host gets its vote and gives it up, whichever host loads that f
     for (const votes of [1, 0]) {
       version += 1;
       for (const { host, id } of order) {
-        const { outcome } = await applyConfig(host, { conf: pair(version, votes), version, nodeId: id });
+        const { outcome } = await applyConfig(host, { conf: confOf(version, votes), version, nodeId: id });
         assert.equal(outcome, "Loaded");
       }
       await untilQuorate(1 + votes);
     }
+});
+
+test("a host that began a cluster before the last one was ready gets its quorum with the others", {
+  skip: ringUnavailable(),
+}, async () => {
+  await using ring = await makeRing({ tokenMilliseconds: 3000 });
+  const [early, second, late] = [await ring.addNode(), await ring.addNode(), await ring.addNode()];
+  const ask = ({ host }: RingNode) => readQuorum(host, { timeoutMs: 2000 });
+  const conf = confOf(2, 1, 1);
+  await early.configure(confOf(1, 1));
+  early.start();
+  await until(
+    "the early one to run",
+    async () => (await ask(early)).state === "Running",
+    () => early.log(),
+  );
+  const restart = async (write: () => Promise<void>) => {
+    await early.kill();
+    await write();
+    early.start();
+  };
+  assert.equal((await applyConfig(early.host, { conf, version: 2, nodeId: 1, restart })).outcome, "Restarted");
+  for (const node of [second, late]) {
+    await node.configure(conf);
+    node.start();
+  }
+  const isWhole = () => ask(early).then((quorum) => quorum.state === "Running" && quorum.votes.total === 3);
+  await until("all three votes", isWhole, () => early.log());
 });
