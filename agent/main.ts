@@ -190,8 +190,8 @@ class AgentProcess {
     });
     this.#agent = agent;
     const watch = setInterval(() => {
-      // The ClusterNode is gone, so this host has left the cluster.
-      if (mine.synced && mine.get(`${namespace}/${node}`) === undefined) ended.abort();
+      // The ClusterNode is gone, so this host has left the cluster. One that was applied again needs a new agent, too.
+      if (mine.synced && mine.get(`${namespace}/${node}`)?.metadata.uid !== self.metadata.uid) ended.abort();
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {

@@ -2,7 +2,7 @@
 import type { ClusterNode } from "./types.ts";
 
 /** The object is being deleted, or its host is being separated from the cluster. */
-export function isLeaving({ metadata, spec }: ClusterNode): boolean {
+export function isLeaving({ metadata, spec }: Pick<ClusterNode, "metadata" | "spec">): boolean {
   return metadata.deletionTimestamp !== undefined || spec.detach !== undefined;
 }
 

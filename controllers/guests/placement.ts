@@ -7,6 +7,7 @@ import {
   type HAGroup,
   type HAResource,
   type HARule,
+  isLeaving,
   type ResolvedGroup,
   type ResolvedRule,
   resolveGroup,
@@ -101,7 +102,7 @@ function obstacleAt(
   { cluster }: Resolved,
 ): string | undefined {
   const { name } = metadata;
-  if (metadata.deletionTimestamp !== undefined) return "is being removed";
+  if (isLeaving({ metadata, spec })) return "is being removed";
   if (spec.availability === "Maintenance") return "is in maintenance";
   if (status?.state !== "Online") return "is not online";
   const forbidding = preferences.find(({ isRequired, nodes }) => isRequired && !nodes.has(name));

@@ -115,6 +115,14 @@ describe("a host that has booted", () => {
     assert.deepEqual(after({ outcome: "TryAgain" }), [120]);
   });
 
+  it("gives up no guest for which there was no time in its turn", () => {
+    const work = Object.fromEntries([1, 2, 3, 4].map((n) => [n, { uid: "u", action: "stop" } as const]));
+    assert.deepEqual(
+      boot({ a: { order: 1 }, b: {} }, (second) => (second < 280 ? { work } : {})),
+      { a: [280], b: [280] },
+    );
+  });
+
   it("starts no more at once than it has workers", () => {
     const starts = boot({ a: {}, b: {}, c: {}, d: { ha: started }, e: { ha: started } });
     assert.deepEqual(starts, { a: [0], b: [0], c: [1], d: [0], e: [0] });
