@@ -25,6 +25,9 @@ export interface Found {
 
 export interface Point extends Found {
   readonly object: RecoveryPoint;
+  readonly isPinned: boolean;
+  /** This host still has the volume that it parted from. */
+  readonly hasVolume: boolean;
 }
 
 /** What came of `spec.state`. */
@@ -61,11 +64,23 @@ export function newObject(
   };
 }
 
+/** Nobody has changed the spec of this object. So what it wishes comes from its agent, or from a backup, and is no reason to lose data. */
+export function isAsMade({ metadata }: RecoveryPoint): boolean {
+  return metadata.generation === 1;
+}
+
 /** Why only a person discards the point. */
-export function exemption({ object: { spec }, branch, guest }: Point): Pick<Finding, "reason" | "message"> | undefined {
-  if (spec.expiry === "Never") return { reason: "Pinned", message: "spec.expiry is Never" };
+export function exemption({
+  object: { spec },
+  branch,
+  guest,
+  isPinned,
+  hasVolume,
+}: Point): Pick<Finding, "reason" | "message"> | undefined {
+  if (isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
   if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
   if (guest === undefined) return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
+  if (!hasVolume) return { reason: "VolumeGone", message: "this node has nothing else of the volume" };
   if (branch.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
   return undefined;
 }

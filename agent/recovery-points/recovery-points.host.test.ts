@@ -128,6 +128,20 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     assert.equal(await reason("Expiring"), "Pinned");
   });
 
+  it("neither does an older object from a backup", async () => {
+    const {
+      metadata: { name },
+      spec,
+    } = await first();
+    for (const state of ["Discarded", "Promoted", "Kept"] as const) {
+      await admin.delete(RECOVERY_POINTS, { namespace, name });
+      const old = { metadata: { namespace, name }, spec: { ...spec, state, expiry: "Automatic" as const } };
+      await admin.create(RECOVERY_POINTS, old, { fieldManager: "test" });
+      for (const hours of [1000, 1000]) await pass(hours);
+      assert.deepEqual([await reason("Expiring"), await read(disk)], ["Pinned", "new"]);
+    }
+  });
+
   it("a promotion that was refused does not happen later; one that is made keeps the disk that it replaces", async () => {
     runs = true;
     await wish({ state: "Promoted" });

@@ -30,6 +30,7 @@ import {
   expiring,
   type Found,
   guestOf,
+  isAsMade,
   type KeepingStorage,
   newObject,
   type Outcome,
@@ -136,23 +137,29 @@ export class RecoveryPoints {
 
   /** Makes the objects that are missing, and deletes those without a branch. */
   async #pointsIn(storage: KeepingStorage, self: ClusterNode): Promise<Point[]> {
-    const { client, host, caches, node, namespace } = this.#options;
+    const { client, host, caches, storages, node, namespace } = this.#options;
     const branches = await storage.branches.list();
     const { items } = await client.list(RECOVERY_POINTS, { namespace });
     const objects = this.#here(items).filter(({ spec }) => spec.location.storage === storage.name);
+    const isGone = ({ spec: { location } }: RecoveryPoint) =>
+      location.storage === storage.name
+        ? !branches.some(({ name }) => name === location.branch)
+        : storages.of(location.storage) === undefined;
+    for (const object of this.#here(items).filter(isGone)) await execute(client, remove(RECOVERY_POINTS, object));
+    const volumes = branches.length === 0 ? [] : await storage.list();
     const points: Point[] = [];
     for (const branch of branches) {
       const found = { storage, branch, guest: guestOf(branch, caches.guests()) };
-      const isPinned = await host.folders.isThere(pinOf(found));
+      const wasPinned = await host.folders.isThere(pinOf(found));
       const object =
         objects.find(({ spec }) => spec.location.branch === branch.name) ??
-        (await client.create(RECOVERY_POINTS, newObject(found, self, isPinned), { fieldManager: agentManager(node) }));
-      if (object.spec.expiry !== "Never") await host.removeFile(pinOf(found));
-      else if (!isPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
-      points.push({ ...found, object });
+        (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned), { fieldManager: agentManager(node) }));
+      const isPinned = object.spec.expiry === "Never" || (wasPinned && isAsMade(object));
+      if (!isPinned) await host.removeFile(pinOf(found));
+      else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
+      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, branch.volume));
+      points.push({ ...found, object, isPinned, hasVolume });
     }
-    for (const object of objects)
-      if (!points.some((point) => point.object === object)) await execute(client, remove(RECOVERY_POINTS, object));
     return points;
   }
 
@@ -198,10 +205,7 @@ export class RecoveryPoints {
     const ready = { status: "True", reason: state, message: `its disk is ${open.path} on ${location.node}` } as const;
     if (state === "Inspected") return { ...open, ready };
     if (open.basePath === undefined)
-      throw new QuorateError(
-        "NoCommonBase",
-        "the snapshot to compare it with is not known any more; inspect it instead",
-      );
+      throw new QuorateError("NoCommonBase", "there is no snapshot to compare it with; inspect it instead");
     const difference =
       object.status?.difference ?? (await compare(this.#options.host, [open.path, open.basePath], signal));
     return { ...open, difference, ready };
@@ -213,10 +217,10 @@ export class RecoveryPoints {
     const said = findCondition(point.object, "Ready");
     const isAnswered = status?.observedGeneration === metadata.generation;
     if (isAnswered && said !== undefined && said.status !== "Unknown") return { ready: said };
-    if (isAnswered || metadata.generation === 1)
+    if (isAnswered || isAsMade(point.object))
       throw new QuorateError(
         "NotPromoted",
-        "its promotion was interrupted, or it comes from a backup; look at the guest, and ask again",
+        "its promotion was interrupted, or it comes from a backup; ask again, or remove the half copy .disk.raw.partial beside the disk",
       );
     await this.#requireUnchanged(point);
     await this.#show(
@@ -234,6 +238,11 @@ export class RecoveryPoints {
   async #discard(point: Point): Promise<undefined> {
     const { client, host } = this.#options;
     const { storage, branch, object } = point;
+    if (object.spec.state === "Discarded" && isAsMade(object))
+      throw new QuorateError(
+        "Aborted",
+        "this object comes from a backup; delete it, and discard the one that its agent makes",
+      );
     await this.#requireUnchanged(point);
     await storage.branches.destroy(branch.name);
     const why = object.spec.state === "Discarded" ? "as asked for" : "because it has expired";
@@ -270,6 +279,6 @@ export class RecoveryPoints {
   }
 }
 
-function pinOf({ storage, branch }: Found): string {
-  return `${PINS}/${storage.name}.${branch.name}`;
+function pinOf({ branch }: Found): string {
+  return `${PINS}/${branch.name}`;
 }

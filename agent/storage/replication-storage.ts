@@ -40,6 +40,8 @@ export interface Receiving {
    * not write such a stream, or if it is not the requested one. The source may be compromised.
    */
   check(head: Buffer): void;
+  /** Likewise for each later piece, where the first bytes do not tell enough. */
+  checkMore?(piece: Buffer): void;
   /**
    * Call this after the command has succeeded. Checks that the version exists (`StreamBroken`), holds it for the job that made it, and stores
    * the `Arrival`. A whole volume gets its final name only after that.

@@ -98,7 +98,7 @@ async function copy({
   sink: Writable | null;
   ended: Promise<ChildEnd>;
   stopped: AbortSignal;
-  receiving: Pick<Receiving, "headBytes" | "check">;
+  receiving: Pick<Receiving, "headBytes" | "check" | "checkMore">;
 }): Promise<number> {
   if (sink === null) throw new QuorateError("InternalError", "the receiving command has no standard input");
   let gone = false;
@@ -118,7 +118,7 @@ async function copy({
       receiving.check(head);
       piece = head;
       head = undefined;
-    }
+    } else receiving.checkMore?.(piece);
     if (frame.type === "end") {
       if (piece.length > 0) sink.write(piece);
       return bytes;

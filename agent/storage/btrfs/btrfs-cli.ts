@@ -47,10 +47,25 @@ export class BtrfsCli {
   /** Removes a subvolume, or a folder with all subvolumes in it. It is no error if nothing is there. */
   async destroy(path: string): Promise<void> {
     if (!(await this.host.folders.isThere(path))) return;
-    const found = await this.#run("find", path, "-depth", "-type", "d", "-inum", SUBVOLUME_INODE, "-print0");
-    const subvolumes = found.split("\0").filter(Boolean);
+    const subvolumes = await this.subvolumesIn(path);
     if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
     await this.host.folders.remove(path);
+  }
+
+  /** With the path itself if it is one, the innermost first. */
+  async subvolumesIn(path: string): Promise<string[]> {
+    const found = await this.#run("find", path, "-depth", "-type", "d", "-inum", SUBVOLUME_INODE, "-print0");
+    return found.split("\0").filter(Boolean);
+  }
+
+  /**
+   * A difference clones unchanged blocks from its base, and `btrfs receive` finds the source of a clone only by its received UUID. A snapshot that
+   * was made here has none. So it gets a twin in `folder`, by an empty difference to itself.
+   */
+  async makeCloneable(snapshot: string, folder: string): Promise<void> {
+    if ((await this.show(snapshot)).receivedUuid !== undefined) return;
+    await this.#run("btrfs", "send", "-p", snapshot, "-f", `${folder}/nothing`, snapshot);
+    await this.#run("btrfs", "receive", "-f", `${folder}/nothing`, folder);
   }
 
   async show(path: string): Promise<Subvolume> {

@@ -50,7 +50,7 @@ export class BtrfsKept implements KeptBranches {
     const staged = volume.staging("keep");
     await btrfs.destroy(staged);
     await btrfs.snapshot(
-      replicaOf === undefined ? volume.live : volume.version(versions.at(-1)?.name ?? ""),
+      (await volume.liveToGiveUp()) !== undefined ? volume.live : volume.version(versions.at(-1)?.name ?? ""),
       `${staged}/last`,
     );
     if (base !== undefined) await btrfs.snapshot(volume.version(base.name), `${staged}/base`);
@@ -60,7 +60,9 @@ export class BtrfsKept implements KeptBranches {
     const whole = (await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0;
     const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole) };
     await btrfs.host.writeFileAtomic(`${staged}/branch.json`, `${JSON.stringify(record)}\n`, { mode: 0o600 });
-    const folder = this.#of(branchName(volume.id, wallMs));
+    let keptAt = wallMs;
+    while (await btrfs.host.folders.isThere(this.#of(branchName(volume.id, keptAt)))) keptAt += 1000;
+    const folder = this.#of(branchName(volume.id, keptAt));
     await btrfs.host.folders.rename(staged, folder);
     await btrfs.sync(this.#path);
     return folder;

@@ -2,8 +2,8 @@ import { QuorateError } from "../../../errors.ts";
 import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
-import { requireStreamOf, STREAM_HEAD_BYTES } from "./btrfs-stream.ts";
-import { BtrfsVolume, type VolumeRecord, withMarks, withVersion } from "./btrfs-volume.ts";
+import { StreamCheck } from "./btrfs-stream.ts";
+import { BtrfsVolume, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
 
 /**
  * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a staging folder, which the
@@ -16,14 +16,18 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   if (from !== undefined) await requireEndsWith(btrfs, volume, await volume.require(), from);
   else if ((await volume.read()) !== undefined)
     throw new QuorateError("NameTaken", `${volume.path} exists already; nothing is received over it`);
+  await requireUnknown(btrfs, storage, to);
   const staging = volume.staging("receive");
   const inbox = `${staging}/stream`;
   await btrfs.destroy(staging);
   await folders.make(inbox, 0o700);
-  let name = "";
+  const base = (await volume.read())?.versions.at(-1);
+  if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
+  const checked = new StreamCheck(id, stream);
 
   const commit = async ({ job, guest, marks = [] }: Arrival) => {
     const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
+    const { name } = checked;
     await requireWhole(btrfs, inbox, name, to);
     const into = from === undefined ? new BtrfsVolume(btrfs, storage, id, `${staging}/volume`) : volume;
     if (into !== volume) await into.make(undefined);
@@ -47,10 +51,9 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   };
   return {
     command: { command: "btrfs", args: ["receive", "--chroot", "-e", inbox] },
-    headBytes: STREAM_HEAD_BYTES,
-    check: (head) => {
-      name = requireStreamOf(id, stream, head);
-    },
+    headBytes: 0,
+    check: (head) => checked.take(head),
+    checkMore: (piece) => checked.take(piece),
     commit,
     discard: () => btrfs.destroy(staging),
   };
@@ -66,12 +69,22 @@ async function requireEndsWith(
   const newest = record.versions.at(-1);
   if (newest?.id !== base)
     throw new QuorateError("Diverged", `the newest snapshot of ${volume.path} is not the base of this difference`);
-  if (record.replicaOf !== undefined) return;
+  if ((await volume.liveToGiveUp()) === undefined || record.replicaOf !== undefined) return;
   if ((await btrfs.writtenBytes(volume.live, volume.version(newest.name), volume.staging("compare"))) > 0)
     throw new QuorateError(
       "TargetModified",
       `${volume.live} was written to after ${newest.name}; nothing of it is overwritten`,
     );
+}
+
+/** Btrfs looks for a base by its UUID in the whole file system. A snapshot with the UUID of another guest's would become the base of that guest. */
+async function requireUnknown(btrfs: BtrfsCli, storage: string, uuid: string): Promise<void> {
+  for (const volume of await volumesIn(btrfs, storage))
+    if ((await btrfs.host.readFile(volume.recordFile))?.includes(`"${uuid}"`) === true)
+      throw new QuorateError(
+        "StreamRefused",
+        `the source announced snapshot ${uuid}, which ${volume.path} has already`,
+      );
 }
 
 async function requireWhole(btrfs: BtrfsCli, inbox: string, name: string, uuid: string): Promise<void> {

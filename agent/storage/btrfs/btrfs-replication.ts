@@ -124,6 +124,8 @@ export class BtrfsReplication implements ReplicationStorage {
       throw new QuorateError("NotOurs", `${volume.path} is no copy of job ${job}; left alone`);
     if (await holdsForeignData(this.#btrfs.host, id, volume.path))
       throw new QuorateError("NotOurs", `${volume.path} holds something that no job has made; left alone`);
+    // Refuses a disk that the record does not know.
+    await volume.change((same) => same);
     await volume.destroy();
   }
 

@@ -1,38 +1,98 @@
-/** The beginning of what `btrfs send` writes. Source: "Send stream format" in the documentation of btrfs. */
+/**
+ * Checks what a source sends, command by command. `btrfs receive` does whatever a stream says, as root: it makes devices and writes to them, and it
+ * clones from any file of the file system. Source of the numbers: "Send stream format" in the documentation of btrfs, version 1.
+ */
 import { QuorateError } from "../../../errors.ts";
 import { makerOf, timeInName, type VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
 
-/** Holds the first command, with the longest name of a snapshot. */
-export const STREAM_HEAD_BYTES = 160;
+const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
+/** Of a command: the length of its attributes, its type, a checksum. */
+const HEADER_BYTES = 10;
+const LONGEST_COMMAND = 65_536;
+const [SUBVOL, SNAPSHOT, CLONE] = [1, 2, 16];
+/** What stays among the plain files and folders of the new subvolume: mkfile, mkdir, rename to write, truncate to end. */
+const HARMLESS = new Set([3, 4, 9, 10, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21]);
+const [UUID, PATH, CLONE_UUID, CLONE_PATH] = [1, 15, 20, 22];
 
-const MAGIC = "btrfs-stream\0";
-/** After the magic and the version: its length, its type and a checksum, then its attributes. */
-const FIRST_COMMAND = 17;
-const ATTRIBUTES = FIRST_COMMAND + 10;
-const [WHOLE, DIFFERENCE] = [1, 2];
-const [UUID, PATH, BASE_UUID] = [1, 15, 20];
+type Attributes = ReadonlyMap<number, Buffer>;
 
-/**
- * Accepts only a stream that begins the requested snapshot, on the requested base.
- * @returns the name of the snapshot
- * @throws QuorateError StreamRefused
- */
-export function requireStreamOf(id: VolumeId, { from, to }: StreamOf, head: Buffer): string {
-  const refused = (what: string) =>
-    new QuorateError("StreamRefused", `the source sent ${what}. Is the agent of the source what it should be?`);
-  if (head.length < ATTRIBUTES || head.toString("latin1", 0, MAGIC.length) !== MAGIC)
-    throw refused("what is no stream of btrfs");
-  const end = ATTRIBUTES + head.readUInt32LE(FIRST_COMMAND);
-  if (end > head.length) throw refused("a stream that does not begin with a snapshot");
+export class StreamCheck {
+  readonly #id: VolumeId;
+  readonly #stream: StreamOf;
+  #name = "";
+  /** The next part of the stream. Without `read`, it is passed over. */
+  #next: { bytes: number; read?: (part: Buffer) => void } = { bytes: MAGIC.length, read: (part) => this.#magic(part) };
+  #gathered: Buffer[] = [];
+
+  constructor(id: VolumeId, stream: StreamOf) {
+    this.#id = id;
+    this.#stream = stream;
+  }
+
+  /** Of the snapshot. Empty before its first command. */
+  get name(): string {
+    return this.#name;
+  }
+
+  /** Takes the next bytes. A command is refused at the latest with its last byte, so it is never carried out. @throws QuorateError StreamRefused */
+  take(piece: Buffer): void {
+    for (let at = 0; at < piece.length || this.#next.bytes === 0; ) {
+      const { bytes, read } = this.#next;
+      const part = piece.subarray(at, at + bytes);
+      at += part.length;
+      this.#next.bytes -= part.length;
+      if (read !== undefined) this.#gathered.push(part);
+      if (this.#next.bytes > 0) return;
+      this.#next = { bytes: HEADER_BYTES, read: (header) => this.#command(header) };
+      read?.(Buffer.concat(this.#gathered.splice(0)));
+    }
+  }
+
+  #magic(part: Buffer): void {
+    if (!part.equals(MAGIC)) throw refused("what is no stream of btrfs in version 1");
+  }
+
+  #command(header: Buffer): void {
+    const [bytes, type] = [header.readUInt32LE(0), header.readUInt16LE(4)];
+    if (bytes > LONGEST_COMMAND) throw refused(`a command of ${bytes} bytes`);
+    if (this.#name === "") this.#next = { bytes, read: (part) => this.#begin(type, attributesIn(part)) };
+    else if (type === CLONE) this.#next = { bytes, read: (part) => this.#clone(attributesIn(part)) };
+    else if (HARMLESS.has(type)) this.#next = { bytes };
+    else throw refused(`a link, a device or a second subvolume (command ${type})`);
+  }
+
+  #begin(type: number, attributes: Attributes): void {
+    const { from, to } = this.#stream;
+    const isKind = type === (from === undefined ? SUBVOL : SNAPSHOT);
+    if (!isKind || !isUuid(attributes.get(UUID), to) || !isUuid(attributes.get(CLONE_UUID), from))
+      throw refused(`another snapshot or base than that of ${to}`);
+    const name = attributes.get(PATH)?.toString() ?? "";
+    if (makerOf(this.#id, name) === undefined || Number.isNaN(timeInName(name)))
+      throw refused(`a snapshot named ${JSON.stringify(name)}`);
+    this.#name = name;
+  }
+
+  #clone(attributes: Attributes): void {
+    const { to, from = to } = this.#stream;
+    const isOwn = [from, to].some((uuid) => isUuid(attributes.get(CLONE_UUID), uuid));
+    if (!isOwn || attributes.get(CLONE_PATH)?.includes("..") !== false)
+      throw refused("a clone of data outside of the volume");
+  }
+}
+
+/** Of two with one type the last counts, as for btrfs. */
+function attributesIn(command: Buffer): Attributes {
   const attributes = new Map<number, Buffer>();
-  for (let at = ATTRIBUTES; at + 4 <= end; at += 4 + head.readUInt16LE(at + 2))
-    attributes.set(head.readUInt16LE(at), head.subarray(at + 4, at + 4 + head.readUInt16LE(at + 2)));
-  const is = (attribute: number, uuid: string | undefined) =>
-    attributes.get(attribute)?.toString("hex") === uuid?.replaceAll("-", "");
-  const isKind = head.readUInt16LE(FIRST_COMMAND + 4) === (from === undefined ? WHOLE : DIFFERENCE);
-  if (!isKind || !is(UUID, to) || !is(BASE_UUID, from)) throw refused(`another snapshot or base than that of ${to}`);
-  const name = attributes.get(PATH)?.toString() ?? "";
-  if (makerOf(id, name) !== undefined && !Number.isNaN(timeInName(name))) return name;
-  throw refused(`a snapshot named ${JSON.stringify(name)}`);
+  for (let at = 0; at + 4 <= command.length; at += 4 + command.readUInt16LE(at + 2))
+    attributes.set(command.readUInt16LE(at), command.subarray(at + 4, at + 4 + command.readUInt16LE(at + 2)));
+  return attributes;
+}
+
+function isUuid(bytes: Buffer | undefined, uuid: string | undefined): boolean {
+  return bytes?.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-") === uuid;
+}
+
+function refused(what: string): QuorateError {
+  return new QuorateError("StreamRefused", `the source sent ${what}. Is the agent of the source what it should be?`);
 }

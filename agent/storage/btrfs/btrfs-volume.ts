@@ -14,7 +14,7 @@ import { QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { VolumeState } from "../driver.ts";
 import { marked } from "../guarantee.ts";
-import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName } from "../names.ts";
+import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import type { CopyMark, Version } from "../version.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 
@@ -28,6 +28,8 @@ export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "
 /** The content of `volume.json`. */
 export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt"> {
   readonly incarnation: string;
+  /** The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept branch. */
+  readonly endedLive?: string | undefined;
   /** The `order` of the next version. */
   readonly next: number;
   readonly versions: readonly StoredVersion[];
@@ -101,14 +103,27 @@ export class BtrfsVolume {
     const work = async () => {
       const before = await this.require();
       await this.#sweep(before);
-      const after = await next(before);
-      if (JSON.stringify(after) === JSON.stringify(before)) return;
+      const wanted = await next(before);
+      if (JSON.stringify(wanted) === JSON.stringify(before)) return;
+      const becomesCopy = before.replicaOf === undefined && wanted.replicaOf !== undefined;
+      const after = becomesCopy ? { ...wanted, endedLive: await this.liveToGiveUp() } : wanted;
       await this.#write(after);
       await this.#sweep(after);
     };
     const done = (turns.get(this.path) ?? Promise.resolve()).then(work, work);
     turns.set(this.path, done);
     return done;
+  }
+
+  /** The UUID of `live`, if there is one. @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it */
+  async liveToGiveUp(): Promise<string | undefined> {
+    if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
+    const [first] = await this.#btrfs.subvolumesIn(this.live);
+    if (first === this.live) return (await this.#btrfs.show(this.live)).uuid;
+    throw new QuorateError(
+      "UnexpectedChildren",
+      `${first ?? this.live} is no subvolume of Quorate's; move it out of ${this.path}`,
+    );
   }
 
   /** Removes the volume with all that is in it. It loses its name first, so that nobody finds half of it. */
@@ -120,12 +135,29 @@ export class BtrfsVolume {
     return this.#btrfs.host.writeFileAtomic(this.recordFile, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600 });
   }
 
-  async #sweep({ versions, replicaOf }: VolumeRecord): Promise<void> {
+  async #sweep(record: VolumeRecord): Promise<void> {
+    const { versions, replicaOf } = record;
+    if (replicaOf !== undefined) await this.#removeLive(record);
     const named = new Set(versions.map(({ name }) => name));
     for (const name of await this.#btrfs.host.folders.list(`${this.path}/versions`))
       if (!named.has(name) && makerOf(this.id, name) !== undefined) await this.#btrfs.destroy(this.version(name));
-    if (replicaOf !== undefined) await this.#btrfs.destroy(this.live);
   }
+
+  /** The record alone is no reason to destroy a disk: it may come from a backup. An interrupted `activate` leaves one that nobody wrote to. */
+  async #removeLive({ versions, endedLive }: VolumeRecord): Promise<void> {
+    const uuid = await this.liveToGiveUp();
+    if (uuid === undefined) return;
+    const written = () =>
+      this.#btrfs.writtenBytes(this.live, this.version(versions.at(-1)?.name ?? ""), this.staging("compare"));
+    if (uuid === endedLive || (await written()) === 0) return this.#btrfs.destroy(this.live);
+    const message = `${this.recordFile} describes a copy, but ${this.live} has newer data, so nothing is changed. If the guest is to go on with them, take replicaOf out of that file; else move them away`;
+    throw new QuorateError("StorageFailed", message);
+  }
+}
+
+export async function volumesIn(btrfs: BtrfsCli, storage: string): Promise<BtrfsVolume[]> {
+  const ids = (await btrfs.host.folders.list(storage)).flatMap((name) => volumeOf(name) ?? []);
+  return ids.map((id) => new BtrfsVolume(btrfs, storage, id));
 }
 
 /** Moves a folder to `aside`, and destroys it there, with what an interrupted call has left. */

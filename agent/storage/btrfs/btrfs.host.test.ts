@@ -75,6 +75,31 @@ describe("btrfs", { skip }, () => {
     assert.equal(await sh(`head -c 6 ${path}`), "fi2345");
   });
 
+  it("takes back a difference that clones from a base of its own", async () => {
+    const { root, path } = await made(on, 145);
+    await sh(`dd if=/dev/urandom of=${path} bs=1M count=1 conv=notrunc`);
+    const from = await snapshot(on.here, root, 1);
+    await carry(on, root, { to: from });
+    const { path: there } = await on.there.activate(root, root.guest);
+    await sh(`cp --reflink ${there} ${there}.new; mv ${there}.new ${there}`);
+    await carry({ ...on, here: on.there, there: on.here }, root, { from, to: await snapshot(on.there, root, 2) });
+    await sh(`cmp ${there} ${(await on.here.activate(root, root.guest)).path}`);
+  });
+
+  it("destroys no disk on the word of an old record, and lets no volume have another's snapshot", async () => {
+    const { root } = await made(on, 146);
+    const to = await snapshot(on.here, root, 1);
+    await carry(on, root, { to });
+    const other = async () => on.there.replication?.receive({ vmid: 147, volume: "root" }, { to: to.id });
+    await assert.rejects(other, { reason: "StreamRefused" });
+    await sh("cp /run/there/vm-146-root/volume.json /run/backup");
+    const { path } = await on.there.activate(root, root.guest);
+    await sh(`printf newer | dd of=${path} conv=notrunc; cp /run/backup /run/there/vm-146-root/volume.json`);
+    await assert.rejects(on.there.activate(root, root.guest), { reason: "StorageFailed" });
+    await assert.rejects(async () => on.there.replication?.remove(root, "146-0"), { reason: "StorageFailed" });
+    assert.equal(await sh(`head -c 5 ${path}`), "newer");
+  });
+
   it("changes nothing of a volume whose record is lost, and takes no other file system for an empty storage", async () => {
     const { root, path } = await made(on, 144);
     await sh("rm /run/here/vm-144-root/volume.json");

@@ -4,11 +4,11 @@ import { DISK_FILE, ensureDiskFile, isWritable } from "../disk-file.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
-import { checkedPath, checkedUid, type VolumeId, volumeOf } from "../names.ts";
+import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
-import { BtrfsVolume, type VolumeRecord, versionsOf, withMarks } from "./btrfs-volume.ts";
+import { BtrfsVolume, type VolumeRecord, versionsOf, volumesIn, withMarks } from "./btrfs-volume.ts";
 
 /** Volumes on a btrfs. A copy has only read-only snapshots. `activate` makes a writable one of the newest. */
 export class BtrfsStorage implements StorageDriver {
@@ -78,7 +78,7 @@ export class BtrfsStorage implements StorageDriver {
       ids.map(async (id) => {
         const record = await this.#volume(id).read();
         if (record === undefined) return { id, exists: false, versions: [] };
-        const { next: _, ...said } = record;
+        const { next: _next, endedLive: _ended, ...said } = record;
         return { ...said, id, exists: true, versions: versionsOf(id, record) };
       }),
     );
@@ -86,8 +86,11 @@ export class BtrfsStorage implements StorageDriver {
 
   async list(): Promise<FoundVolume[]> {
     await this.#btrfs.requireFileSystem(this.#path);
-    const ids = (await this.#btrfs.host.folders.list(this.#path)).flatMap((name) => volumeOf(name) ?? []);
-    return (await this.inspect(ids)).filter(({ exists }) => exists);
+    // One with a damaged record is there, too.
+    const found = ({ id }: BtrfsVolume) => this.inspect([id]).catch(() => [{ id, exists: true }]);
+    return (await Promise.all((await volumesIn(this.#btrfs, this.#path)).map(found)))
+      .flat()
+      .filter(({ exists }) => exists);
   }
 
   async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {

@@ -126,6 +126,7 @@ export async function carry(on: StoragesUnderTest, volume: GuestVolume, step: St
   });
   try {
     receiving.check(stream.subarray(0, receiving.headBytes));
+    receiving.checkMore?.(stream.subarray(receiving.headBytes));
     const receiver = on.host.spawn(receiving.command.command, receiving.command.args, {
       stdio: ["pipe", "ignore", "pipe"],
     });

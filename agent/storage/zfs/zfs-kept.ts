@@ -1,6 +1,7 @@
 import { QuorateError } from "../../../errors.ts";
 import { DISK_FILE } from "../disk-file.ts";
 import {
+  branchName,
   checkedBranch,
   type KeptBranch,
   type KeptBranches,
@@ -9,7 +10,7 @@ import {
 } from "../kept-branches.ts";
 import { checkedUid, makerOf, snapshotName, type VolumeId } from "../names.ts";
 import { GUEST_PROPERTY, type Properties, REPLACED_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
-import { datasetOf, keptOf } from "./zfs-names.ts";
+import { datasetOf, keptOf, STAGING } from "./zfs-names.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn } from "./zfs-stream.ts";
 
@@ -40,7 +41,8 @@ export class ZfsKept implements KeptBranches {
         (name) => name.startsWith(`${dataset}@`) || name.startsWith(`${dataset}/`),
       );
       const hasForeignData = below.some((name) => makerOf(branch.volume, name.split("@")[1] ?? "") === undefined);
-      const bytes = Number(own.get("used")?.value ?? 0);
+      // The data of a replaced disk are those of its snapshot, and the volume has none of them any more.
+      const bytes = Number(own.get(causeOf(own) === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...branch, guest: localOf(own, GUEST_PROPERTY), cause: causeOf(own), bytes, hasForeignData };
     });
   }
@@ -58,13 +60,17 @@ export class ZfsKept implements KeptBranches {
     if (guest !== undefined) marks.push("-o", `${GUEST_PROPERTY}=${checkedUid(guest)}`);
     await this.#zfs.change("snapshot", snapshot);
     await this.#zfs.change("clone", ...READ_ONLY, ...marks, snapshot, keptOf(this.#dataset, id, wallMs));
+    // Userland ZFS mounts every new clone.
+    await this.close(branchName(id, wallMs));
   }
 
   async open(name: string): Promise<OpenBranch> {
     const path = await this.#mount(this.#of(name));
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
-    if (origin === undefined) return { path };
+    const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY])).get(this.#of(name));
+    // A replaced disk equals its origin.
+    if (origin === undefined || own === undefined || causeOf(own) === "Replaced") return { path };
     if (!origins.has(this.#baseOf(name))) await this.#zfs.change("clone", ...READ_ONLY, origin, this.#baseOf(name));
     return { path, basePath: await this.#mount(this.#baseOf(name)) };
   }
@@ -79,7 +85,12 @@ export class ZfsKept implements KeptBranches {
 
   async destroy(name: string): Promise<void> {
     await this.close(name);
-    // Never -R: after an interrupted `branchOff`, the volume itself still depends on the branch.
+    // After an interrupted `branchOff`, only the branch tells that the staged dataset is the volume. Or the volume still depends on it, so never -R.
+    if ((await this.#zfs.origins(this.#dataset)).get(this.#of(name))?.includes(`/${STAGING}/`) === true)
+      throw new QuorateError(
+        "Locked",
+        `${this.#of(name)} is needed until the next run has given its volume its name back`,
+      );
     await this.#zfs.change("destroy", "-r", this.#of(name));
   }
 
