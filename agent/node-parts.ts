@@ -68,6 +68,7 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
     clock,
     log,
     cluster: () => caches.cluster(),
+    guests: () => caches.guests(),
     config: () => caches.corosyncConfig(),
   });
   return { events, reset, caches, corosync, shutdown, keeper, qdevice };

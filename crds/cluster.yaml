@@ -557,8 +557,8 @@ spec:
                       enum: [Secure, Insecure]
                       default: Secure
                       description: >-
-                        Secure: mutual TLS between the agents. Insecure: in the clear, faster, for networks that nobody else can reach. Default
-                        Secure. Not used by this version, which is always Secure.
+                        Secure: mutual TLS between the agents. Insecure: the data go in the clear over TCP 8473, for networks that nobody else can reach. Default
+                        Secure.
                     network:
                       type: string
                       maxLength: 49
@@ -582,7 +582,7 @@ spec:
                       minimum: 1
                       maximum: 16
                       default: 1
-                      description: Migrations that may run at once on a node. Default 1. Not used by this version.
+                      description: Migrations that may run at once on a node. Default 1.
                 ha:
                   title: ClusterHA
                   type: object

@@ -644,9 +644,10 @@ spec:
                         example A,V,NMW.
                     qdeviceService:
                       type: string
-                      enum: [NotInstalled, Stopped, Running, Failed]
+                      enum: [NotInstalled, Stopped, Running, Failed, Refused]
                       description: >-
                         The service corosync-qdevice of the host, which fetches the outside vote. Only shown while the Cluster has a QDevice.
+                        Refused: the server is a guest of this cluster.
                     qdeviceMessage:
                       type: string
                       maxLength: 1024

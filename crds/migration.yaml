@@ -131,11 +131,11 @@ spec:
                   title: TransferType
                   type: string
                   enum: [Secure, Insecure]
-                  description: "Secure: mutual TLS. Insecure: in the clear. Default: Cluster.spec.migration.type. Required with network. Not used by this version, which is always Secure."
+                  description: "Secure: mutual TLS. Insecure: in the clear. Default: that of the job to the target, or Cluster.spec.migration.type. Required with network."
                 network:
                   type: string
                   maxLength: 49
-                  description: "Network for the data as CIDR; both nodes need exactly one address in it. Default: Cluster.spec.migration.network. Not used by this version, which takes that of the job or of the Cluster."
+                  description: "Network for the data as CIDR; both nodes need an address in it. Default: that of the job to the target, or Cluster.spec.migration.network."
                   x-kubernetes-validations:
                     - rule: isCIDR(self)
                       message: not a network; write it as address and prefix length, such as 10.7.0.0/24

@@ -15,7 +15,6 @@ const job = { guestName: "web1", targetNodeName: "n2", schedule: "*/15" };
 
 /** Objects that are in order without a setting. */
 const SOUND: Record<NotYet["kind"], object> = {
-  Cluster: { links: [{ network: "10.6.0.0/24" }] },
   Guest: { ...guest, machine: {}, ...machine },
   Migration: { guestName: "web1", targetNodeName: "n2" },
   ReplicationJob: job,
@@ -23,13 +22,6 @@ const SOUND: Record<NotYet["kind"], object> = {
 
 /** Objects that have all of the settings together. */
 const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
-  [
-    "Cluster",
-    {
-      links: [{ network: "10.6.0.0/24" }],
-      migration: { type: "Insecure", maxParallel: 2 },
-    },
-  ],
   [
     "Guest",
     {
@@ -39,13 +31,13 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
     },
   ],
   ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],
-  ["Migration", { guestName: "web1", targetNodeName: "n2", mode: "Live", type: "Insecure", network: "10.8.0.0/24" }],
+  ["Migration", { guestName: "web1", targetNodeName: "n2", mode: "Live" }],
   ["Migration", { guestName: "web1", targetNodeName: "n2", force: { acceptDataAgeSeconds: 60 } }],
   [
     "ReplicationJob",
     {
       ...job,
-      transfer: { type: "Insecure", compression: "Zstd" },
+      transfer: { compression: "Zstd" },
     },
   ],
 ];

@@ -3,7 +3,7 @@
  * docs/features.md and the policies are made of this list, which grows shorter with each feature.
  */
 export interface NotYet {
-  readonly kind: "Cluster" | "Guest" | "Migration" | "ReplicationJob";
+  readonly kind: "Guest" | "Migration" | "ReplicationJob";
   /** In the object; `[]` after a list stands for any of its entries. */
   readonly field: string;
   /** The only value that has no effect. Without it and `but`: any that is set. */
@@ -14,11 +14,7 @@ export interface NotYet {
   readonly instead: string;
 }
 
-const ALWAYS_TLS = "data is always sent with mutual TLS";
-
 export const NOT_YET: readonly NotYet[] = [
-  { kind: "Cluster", field: "spec.migration.type", value: "Insecure", instead: ALWAYS_TLS },
-  { kind: "Cluster", field: "spec.migration.maxParallel", but: 1, instead: "moves are not counted" },
   { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
   {
     kind: "Guest",
@@ -33,10 +29,7 @@ export const NOT_YET: readonly NotYet[] = [
     value: "Live",
     instead: "the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate",
   },
-  { kind: "Migration", field: "spec.type", value: "Insecure", instead: ALWAYS_TLS },
-  { kind: "Migration", field: "spec.network", instead: "data takes the network of the Cluster or of the job" },
   { kind: "Migration", field: "spec.force", instead: "the Migration fails (ForceNotAvailable)" },
-  { kind: "ReplicationJob", field: "spec.transfer.type", value: "Insecure", instead: ALWAYS_TLS },
   { kind: "ReplicationJob", field: "spec.transfer.compression", value: "Zstd", instead: "nothing is compressed" },
 ];
 

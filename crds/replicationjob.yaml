@@ -258,7 +258,7 @@ spec:
                       title: TransferType
                       type: string
                       enum: [Secure, Insecure]
-                      description: "Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type. Not used by this version, which is always Secure."
+                      description: "Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type."
                     network:
                       type: string
                       maxLength: 49

@@ -291,8 +291,8 @@ export interface RecoveryPointLimits {
  */
 export interface ClusterMigration {
   /**
-   * Secure: mutual TLS between the agents. Insecure: in the clear, faster, for networks that nobody else can reach.
-   * Default Secure. Not used by this version, which is always Secure.
+   * Secure: mutual TLS between the agents. Insecure: the data go in the clear over TCP 8473, for networks that nobody
+   * else can reach. Default Secure.
    */
   type: TransferType;
   /**
@@ -301,14 +301,14 @@ export interface ClusterMigration {
    */
   network?: string;
   /**
-   * Migrations that may run at once on a node. Default 1. Not used by this version.
+   * Migrations that may run at once on a node. Default 1.
    */
   maxParallel: number;
 }
 
 /**
- * Secure: mutual TLS between the agents. Insecure: in the clear, faster, for networks that nobody else can reach.
- * Default Secure. Not used by this version, which is always Secure.
+ * Secure: mutual TLS between the agents. Insecure: the data go in the clear over TCP 8473, for networks that nobody
+ * else can reach. Default Secure.
  */
 export type TransferType = "Secure" | "Insecure";
 export const TransferType = ["Secure", "Insecure"] as const;
@@ -1357,9 +1357,9 @@ export interface CorosyncStatus {
   qdeviceFlags?: string;
   /**
    * The service corosync-qdevice of the host, which fetches the outside vote. Only shown while the Cluster has a
-   * QDevice.
+   * QDevice. Refused: the server is a guest of this cluster.
    */
-  qdeviceService?: "NotInstalled" | "Stopped" | "Running" | "Failed";
+  qdeviceService?: "NotInstalled" | "Stopped" | "Running" | "Failed" | "Refused";
   /**
    * Why it does not run, and what to do.
    */
@@ -2882,8 +2882,7 @@ export interface RetentionPolicy {
  */
 export interface ReplicationTransfer {
   /**
-   * Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type. Not used by
-   * this version, which is always Secure.
+   * Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type.
    */
   type?: TransferType;
   /**
@@ -3521,13 +3520,13 @@ export interface MigrationSpec {
    */
   onLiveUnavailable: OnLiveUnavailable;
   /**
-   * Secure: mutual TLS. Insecure: in the clear. Default: Cluster.spec.migration.type. Required with network. Not used by
-   * this version, which is always Secure.
+   * Secure: mutual TLS. Insecure: in the clear. Default: that of the job to the target, or Cluster.spec.migration.type.
+   * Required with network.
    */
   type?: TransferType;
   /**
-   * Network for the data as CIDR; both nodes need exactly one address in it. Default: Cluster.spec.migration.network.
-   * Not used by this version, which takes that of the job or of the Cluster.
+   * Network for the data as CIDR; both nodes need an address in it. Default: that of the job to the target, or
+   * Cluster.spec.migration.network.
    */
   network?: string;
   /**

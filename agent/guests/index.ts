@@ -5,6 +5,7 @@ export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
 export { GuestHold } from "./hold.ts";
 export { HostMemory, remember, remembered } from "./memory.ts";
+export { macAddressOf } from "./names.ts";
 export { NodeLoad } from "./node-load.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";

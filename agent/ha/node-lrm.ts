@@ -1,4 +1,11 @@
-import { agentManager, findCondition, HA_RESOURCES, nodeLeaseName, STORE_WENT_BACK } from "../../crds/index.ts";
+import {
+  agentManager,
+  type Cluster,
+  findCondition,
+  HA_RESOURCES,
+  nodeLeaseName,
+  STORE_WENT_BACK,
+} from "../../crds/index.ts";
 import { classify } from "../../errors.ts";
 import { applyStatus, type EventRecorder, execute, rfc3339 } from "../../kube/index.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -14,7 +21,7 @@ import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
 import { OthersQuorum } from "./others-quorum.ts";
 import { StartGate } from "./start-gate.ts";
-import { DEFAULT_LRM_PARAMETERS, type ReportedMode } from "./step/index.ts";
+import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
 import { StoreReturn } from "./store-return.ts";
 import { StrayCare } from "./stray-care.ts";
 import { WorkTable } from "./work.ts";
@@ -53,7 +60,6 @@ export class NodeLrm {
     });
     // Read at each use: the cluster's timings and limits change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
-    const maxWorkers = () => caches.cluster()?.spec.ha.maxWorkers ?? DEFAULT_LRM_PARAMETERS.maxWorkers;
     const lease = new NodeLease({
       client,
       namespace,
@@ -95,7 +101,7 @@ export class NodeLrm {
         if (about !== undefined)
           options.events.event({ regarding: about, type, reason: event.reason, action: "Act", note: event.message });
       },
-      parameters: () => ({ ...DEFAULT_LRM_PARAMETERS, maxWorkers: maxWorkers() }),
+      parameters: () => parametersOf(caches.cluster()),
       renewIntervalMs: 2_000,
       proofDelays: () => {
         const { fenceDelay, silenceDelay } = caches.cluster()?.status?.timings ?? {};
@@ -149,6 +155,12 @@ export class NodeLrm {
     this.#work.stop();
     this.#strays.stop();
   }
+}
+
+function parametersOf(cluster: Cluster | undefined): LrmParameters {
+  if (cluster === undefined) return DEFAULT_LRM_PARAMETERS;
+  const { ha, migration } = cluster.spec;
+  return { ...DEFAULT_LRM_PARAMETERS, maxWorkers: ha.maxWorkers, maxMoves: migration.maxParallel };
 }
 
 function strayCare(

@@ -1,5 +1,5 @@
 import type { Clock } from "../../clock.ts";
-import type { Cluster } from "../../crds/index.ts";
+import type { Cluster, Guest } from "../../crds/index.ts";
 import { classify } from "../../errors.ts";
 import type { ConfigMap, KubeApi } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
@@ -8,6 +8,7 @@ import { type Host, installDropIn, restartUnit, startUnit, stopUnit, unitState }
 import { LookAgain } from "../look-again.ts";
 import { ensureDatabase } from "./certificate-database.ts";
 import { readCredentials } from "./credentials.ts";
+import { guestAt } from "./guest-at.ts";
 
 export interface QDeviceOptions {
   readonly host: Host;
@@ -15,12 +16,13 @@ export interface QDeviceOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly cluster: () => Cluster | undefined;
+  readonly guests: () => readonly Guest[];
   /** What the membership controller published. */
   readonly config: () => ConfigMap | undefined;
 }
 
 export interface QDeviceState {
-  readonly service: "NotInstalled" | "Stopped" | "Running" | "Failed";
+  readonly service: "NotInstalled" | "Stopped" | "Running" | "Failed" | "Refused";
   readonly message?: string;
 }
 
@@ -42,6 +44,8 @@ RestartSec=1s
 export class QDevice {
   readonly #options: QDeviceOptions;
   readonly #found: LookAgain;
+  /** The `spec.qdevice.host` that the state is about. */
+  #server: string | undefined;
   #state: QDeviceState | undefined;
 
   constructor(options: QDeviceOptions) {
@@ -49,9 +53,10 @@ export class QDevice {
     this.#found = new LookAgain(options.clock, LOOK_MS);
   }
 
-  /** Undefined while the Cluster has no QDevice. */
+  /** Undefined while the Cluster has no QDevice, and until its server was looked at. */
   get state(): QDeviceState | undefined {
-    return this.#options.cluster()?.spec.qdevice === undefined ? undefined : this.#state;
+    const wanted = this.#options.cluster()?.spec.qdevice;
+    return wanted === undefined || wanted.host !== this.#server ? undefined : this.#state;
   }
 
   async follow(): Promise<void> {
@@ -59,14 +64,26 @@ export class QDevice {
     const settings = deviceIn((await host.readFile(CONF_PATH))?.toString() ?? "");
     const what = JSON.stringify([settings, cluster()?.spec.qdevice, config()?.metadata.resourceVersion]);
     if (!this.#found.isDue(what)) return;
+    const server = cluster()?.spec.qdevice?.host;
     try {
-      this.#state = await this.#align(settings);
+      const state = await this.#align(settings);
+      this.#state = (await this.#refusal(server)) ?? state;
       if (this.#state.service !== "Failed") this.#found.foundSo(what);
     } catch (error) {
       const { reason, message } = classify(error);
       if (this.#state?.message !== message) log.error({ reason }, `corosync-qdevice: ${message}`);
       this.#state = { service: "Failed", message: message.slice(0, 1000) };
     }
+    this.#server = server;
+  }
+
+  /** A server whose vote counts already is not looked at again. */
+  async #refusal(server: string | undefined): Promise<QDeviceState | undefined> {
+    const { host, clock, guests } = this.#options;
+    if (server === undefined || (server === this.#server && this.#state?.service === "Running")) return undefined;
+    const guest = await guestAt(server, guests(), host, clock);
+    if (guest === undefined) return undefined;
+    return { service: "Refused", message: `spec.qdevice.host ${server} is the guest ${guest} of this cluster` };
   }
 
   async #align(settings: string | undefined): Promise<QDeviceState> {

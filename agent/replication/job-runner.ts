@@ -116,7 +116,9 @@ export class JobRunner {
     const limit = cluster()?.spec.replication.maxParallelRuns ?? Number.POSITIVE_INFINITY;
     let waiting = 0;
     for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
-      if (this.#running.size < limit) this.#start(job, signal);
+      // A first copy may take hours. Such runs leave one place to the jobs that keep their copies fresh.
+      const places = job.status?.lastSyncTime === undefined ? Math.max(1, limit - 1) : limit;
+      if (this.#running.size < places) this.#start(job, signal);
       else waiting += 1;
     }
     queued.set({ namespace }, waiting);

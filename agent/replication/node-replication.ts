@@ -1,5 +1,6 @@
-import { bytesOf, type Guest, isNewestOn, type ReplicationJob } from "../../crds/index.ts";
+import { bytesOf, type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
+import { WatchCache } from "../../kube/index.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
@@ -26,6 +27,9 @@ export interface NodeReplicationOptions
   readonly guests: GuestWatch;
 }
 
+/** How a Migration wants its data sent. */
+type Way = Pick<Migration["spec"], "type" | "network">;
+
 /** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
 const IDENTITY_EVERY_MS = 30_000;
 
@@ -39,6 +43,8 @@ export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #identity: Identity;
   readonly #jobs: JobRunner;
+  /** Their targets must receive in their networks. */
+  readonly #migrations: WatchCache<Migration>;
   readonly #claimed = new Set<string>();
   #server: TransferServer | undefined;
   #limit: { readonly bandwidth: string; readonly rate: RateLimit } | undefined;
@@ -49,6 +55,7 @@ export class NodeReplication {
     const { client, host, clock, log, node, namespace, caches, storages } = options;
     this.#options = options;
     this.#identity = new Identity({ client, host, clock, log, node, namespace });
+    this.#migrations = new WatchCache({ client, type: MIGRATIONS, namespace, name: "agent-migrations", clock, log });
     this.#jobs = new JobRunner({
       node,
       namespace,
@@ -94,15 +101,28 @@ export class NodeReplication {
     await this.#server?.abortReceives(vmid);
   }
 
-  /** Sends the last difference to the guest's new node. Uses the job with that target, or a temporary one. */
+  /** Sends the last difference to the guest's new node, in the way that its Migration asks for, if it has one. */
   async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
+    const { client, namespace, storages } = this.#options;
+    if (storages.localVolumes(guest).length === 0) return;
+    // With quorum: a cache may not know yet that this move must be Secure.
+    const { items } = await client.list(MIGRATIONS, { namespace });
+    const wishes = items
+      .filter(isOpen)
+      .map(({ spec }) => spec)
+      .filter((spec) => spec.guestName === guest.metadata.name && spec.targetNodeName === target);
+    await this.#send(guest, target, signal, wishes.find(({ type }) => type === "Secure") ?? wishes[0]);
+  }
+
+  /** Uses the job with that target, or a temporary one. */
+  async #send(guest: Guest, target: string, signal: AbortSignal, way?: Way): Promise<void> {
     const { node, storages } = this.#options;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     if (volumes.length === 0) return;
     const job = this.#jobTo(target, guest);
     // Ids of nodes begin with 1, so no job has this one.
     const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
-    await this.#jobs.runNow({ job: jobId, target, volumes }, guest, await this.#parts(target, guest), signal);
+    await this.#jobs.runNow({ job: jobId, target, volumes }, guest, await this.#parts(target, guest, way), signal);
   }
 
   /**
@@ -121,7 +141,7 @@ export class NodeReplication {
       try {
         let release = this.claim(name);
         for (; release === undefined; release = this.claim(name)) await clock.sleep(250, limit);
-        await this.sendVolumes(guest, target, limit).finally(release);
+        await this.#send(guest, target, limit).finally(release);
         complete.push(target);
         log.info({ guest: name, target }, "the copy has all that the guest wrote");
       } catch (error) {
@@ -167,10 +187,15 @@ export class NodeReplication {
   /** Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change. */
   async serve(): Promise<void> {
     const { caches } = this.#options;
+    this.#migrations.start().catch(() => undefined);
     await this.#keepServer();
     const [self, cluster] = [caches.self(), caches.cluster()];
     const ofJobs = caches.jobs().map(({ spec }) => spec.transfer.network);
-    const networks = new Set([undefined, cluster?.spec.migration.network, ...ofJobs]);
+    const ofMoves = this.#migrations
+      .list()
+      .filter(isOpen)
+      .map(({ spec }) => spec.network);
+    const networks = new Set([undefined, cluster?.spec.migration.network, ...ofJobs, ...ofMoves]);
     await this.#server?.listenOn([...networks].flatMap((network) => transferAddresses(self, cluster, network)));
   }
 
@@ -205,6 +230,7 @@ export class NodeReplication {
 
   /** @returns when nothing runs any more. */
   async close(): Promise<void> {
+    await this.#migrations.stop();
     await this.#jobs.idle();
     await this.#server?.close();
   }
@@ -215,7 +241,7 @@ export class NodeReplication {
   }
 
   /** What a run to this target needs. @throws QuorateError when the target can't be asked now. */
-  async #parts(targetName: string, guest: Guest) {
+  async #parts(targetName: string, guest: Guest, way?: Way) {
     const { host, clock, namespace, caches, storages, drivers } = this.#options;
     const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
     if (endpoint?.address === undefined) {
@@ -224,7 +250,11 @@ export class NodeReplication {
         `the agent of node "${targetName}" has not said where it receives; see ClusterNode "${targetName}"`,
       );
     }
-    const network = this.#jobTo(targetName, guest)?.spec.transfer.network ?? caches.cluster()?.spec.migration.network;
+    const { network, type } = {
+      ...caches.cluster()?.spec.migration,
+      ...this.#jobTo(targetName, guest)?.spec.transfer,
+      ...way,
+    };
     const addresses = transferAddresses(caches.node(targetName), caches.cluster(), network);
     if (addresses.length === 0) {
       const message = `node "${targetName}" has no address in ${network ?? "the links"}; give it one, or choose another network for copies`;
@@ -240,6 +270,7 @@ export class NodeReplication {
           addresses,
           ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
           identity,
+          isInsecure: type === "Insecure",
           sharedLimit: this.#hostLimit(),
         },
         clock,
@@ -247,4 +278,8 @@ export class NodeReplication {
       quiesce: (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level),
     };
   }
+}
+
+function isOpen({ status }: Migration): boolean {
+  return status?.completionTime === undefined;
 }

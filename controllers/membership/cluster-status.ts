@@ -182,12 +182,8 @@ function quorate(input: ClusterStatusInput): Finding {
   if (published === undefined)
     return { type, status: "False", reason: "NotFormed", message: "no node has been admitted yet" };
   if (agreement === undefined) {
-    return {
-      type,
-      status: "Unknown",
-      reason: "NoReports",
-      message: "no agent reports a membership; see the ClusterNodes",
-    };
+    const message = `no agent reports a membership; ${lastWord(published.config, input.nodes)}`;
+    return { type, status: "Unknown", reason: "NoReports", message };
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
   const members = published.config.nodes.filter(({ nodeId }) => agreement.members.has(nodeId));
@@ -201,9 +197,7 @@ function quorate(input: ClusterStatusInput): Finding {
     return { type, status: "False", reason: "NoVotes", message };
   }
   if (!agreement.quorate) {
-    const away = published.config.nodes.filter((node) => node.votes > 0 && !members.includes(node));
-    const awaited = away.length === 0 ? "" : `; it waits for ${away.map(({ name }) => name).join(", ")}`;
-    const message = `${votes}${awaited}; bring nodes back, or see spec.quorumOverride`;
+    const message = `${votes}; ${awaited(published.config, agreement.members)}`;
     return { type, status: "False", reason: "NotQuorate", message };
   }
   if (!agreement.byMajority) {
@@ -211,6 +205,20 @@ function quorate(input: ClusterStatusInput): Finding {
     return { type, status: "Unknown", reason: "ReportsInMinority", message };
   }
   return { type, status: "True", reason: "Quorate", message: votes };
+}
+
+/** A host that has booted reports by its Lease only when it has quorum. Before that, only its status tells whom it hears. */
+function lastWord(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
+  const spokeAt = ({ status }: ClusterNode) => Date.parse(status?.agent?.lastSeenTime ?? "") || 0;
+  const [last] = nodes.toSorted((a, b) => spokeAt(b) - spokeAt(a));
+  const { running, quorate, members } = last?.status?.corosync ?? {};
+  if (running !== true || quorate !== false) return "see the ClusterNodes";
+  return `${last?.metadata.name} said last that it has no quorum; ${awaited(config, new Set(members))}`;
+}
+
+function awaited({ nodes }: CorosyncConfig, members: ReadonlySet<number>): string {
+  const away = nodes.filter(({ nodeId, votes }) => votes > 0 && !members.has(nodeId)).map(({ name }) => name);
+  return `${away.length === 0 ? "" : `it waits for ${away.join(", ")}; `}bring nodes back, or see spec.quorumOverride`;
 }
 
 function configInSync({ published, decision, problems }: ClusterStatusInput): Finding {
@@ -364,9 +372,8 @@ function requiredPorts(
   });
   if (device !== undefined)
     ports.push({ protocol: "TCP", ports: String(device.port), from: "nodes", to: device.host, purpose: "QDevice" });
-  const networks = [cluster.spec.migration, ...jobs.map(({ spec }) => spec.transfer)].flatMap(
-    ({ network }) => network ?? [],
-  );
+  const ways = [cluster.spec.migration, ...jobs.map(({ spec }) => spec.transfer)];
+  const networks = ways.flatMap(({ network }) => network ?? []);
   const places = [...[...new Set(networks)].sort().slice(0, TRANSFER_NETWORKS), "nodes"];
   const transfer = new Set(
     nodes.map(({ status }) => status?.agent?.transferEndpoint?.port).filter((port) => port !== undefined),
@@ -375,7 +382,8 @@ function requiredPorts(
     for (const where of places)
       ports.push({
         protocol: "TCP",
-        ports: String(port),
+        // Streams in the clear take the next port.
+        ports: ways.some(({ type }) => type === "Insecure") ? `${port}-${port + 1}` : String(port),
         from: where,
         to: where,
         purpose: "agents: replication and migration",

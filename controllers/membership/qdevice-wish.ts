@@ -5,6 +5,7 @@ import type { CorosyncConfig } from "./corosync-config.ts";
 import type { QDeviceWish } from "./qdevice.ts";
 
 const ALGORITHMS = { FFSplit: "ffsplit", LMS: "lms" } as const;
+const FROM_INSIDE = "and a vote from inside is lost with its host; use a server outside, or managed: true";
 
 export interface WishInput {
   readonly cluster: Cluster;
@@ -41,8 +42,10 @@ function obstacle({ nodes, guests, qnetd, current }: WishInput, host: string | u
   const guest = guests.find(({ metadata }) => metadata.name === host?.split(".")[0]);
   if (member !== undefined || guest !== undefined) {
     const who = member === undefined ? `the guest ${guest?.metadata.name}` : `the node ${member.metadata.name}`;
-    return `spec.qdevice.host ${host} is ${who} of this cluster, and a vote from inside is lost with its host; use a server outside, or managed: true`;
+    return `spec.qdevice.host ${host} is ${who} of this cluster, ${FROM_INSIDE}`;
   }
+  const refusal = nodes.map(({ status }) => status?.corosync).find((said) => said?.qdeviceService === "Refused");
+  if (refusal !== undefined) return `${refusal.qdeviceMessage}, ${FROM_INSIDE}`;
   const carrier = nodes.find(({ metadata }) => metadata.name === qnetd?.nodeName);
   if (carrier !== undefined)
     return `corosync-qnetd runs on ${carrier.metadata.name}, a host of this cluster, and would be lost with it; it is placed anew before its vote counts, or by deleting its pod`;

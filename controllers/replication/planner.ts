@@ -68,7 +68,7 @@ const SETTLES_SECONDS = 30;
 
 /** The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by itself within seconds. */
 function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity }: Job): number {
-  if (lastAttemptTime < targetSince) return targetSince;
+  if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
   if (failure === "NetworkUnreachable" && lastAttemptTime < targetSince + SETTLES_SECONDS)
     return lastAttemptTime + QUICK_SECONDS;
   const isPassing = PASSING.has(failure) && failCount <= QUICK_TRIES;

@@ -2,39 +2,6 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: quorate-not-yet-cluster
-spec:
-  failurePolicy: Ignore
-  matchConstraints:
-    resourceRules:
-      - apiGroups:
-          - quorate.dev
-        apiVersions:
-          - '*'
-        operations:
-          - CREATE
-          - UPDATE
-        resources:
-          - clusters
-  validations:
-    - expression: '!(object.spec.?migration.?type.orValue('''') == ''Insecure'')'
-      message: 'spec.migration.type: Insecure has no effect in this version: data is always sent with mutual TLS'
-    - expression: '!(object.spec.?migration.?maxParallel.orValue(1) != 1)'
-      message: 'spec.migration.maxParallel has no effect in this version: moves are not counted'
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: quorate-not-yet-cluster
-spec:
-  policyName: quorate-not-yet-cluster
-  validationActions:
-    - Warn
-    - Audit
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: quorate-not-yet-guest
 spec:
   failurePolicy: Ignore
@@ -87,10 +54,6 @@ spec:
   validations:
     - expression: '!(object.spec.?mode.orValue('''') == ''Live'')'
       message: 'spec.mode: Live has no effect in this version: the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate'
-    - expression: '!(object.spec.?type.orValue('''') == ''Insecure'')'
-      message: 'spec.type: Insecure has no effect in this version: data is always sent with mutual TLS'
-    - expression: '!(object.spec.?network.hasValue())'
-      message: 'spec.network has no effect in this version: data takes the network of the Cluster or of the job'
     - expression: '!(object.spec.?force.hasValue())'
       message: 'spec.force has no effect in this version: the Migration fails (ForceNotAvailable)'
 ---
@@ -122,8 +85,6 @@ spec:
         resources:
           - replicationjobs
   validations:
-    - expression: '!(object.spec.?transfer.?type.orValue('''') == ''Insecure'')'
-      message: 'spec.transfer.type: Insecure has no effect in this version: data is always sent with mutual TLS'
     - expression: '!(object.spec.?transfer.?compression.orValue('''') == ''Zstd'')'
       message: 'spec.transfer.compression: Zstd has no effect in this version: nothing is compressed'
 ---

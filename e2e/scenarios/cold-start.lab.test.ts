@@ -86,6 +86,36 @@ describe("hosts that boot", { skip }, () => {
     await installed.kubectl(["delete", "haresource/db", ...Object.keys(SERVICES).map((name) => `guest/${name}`)]);
   });
 
+  it("an override gives one alone its quorum, and is taken back by controllers that were away when it expired", async () => {
+    const { lab, installed } = scene();
+    const host = await hostOf(installed);
+    const controllers = (replicas: number) =>
+      lab.kubectl(["scale", "-n", "quorate-system", "deployment/quorate-controllers", `--replicas=${replicas}`]);
+    const untilQuorate = (exitCode: number) =>
+      waitFor(
+        () => host.run("corosync-quorumtool", ["-s"], { exitCodes: [exitCode] }),
+        90_000,
+        `exit code ${exitCode}`,
+        SLOWLY,
+      );
+    await controllers(3);
+    await lab.kubectl(["rollout", "status", "-n", "quorate-system", "deployment/quorate-controllers"], {
+      timeoutMs: 120_000,
+    });
+    for (const other of lab.hosts.filter((each) => each !== host)) await other.powerOff();
+    await untilQuorate(2);
+    const expirationTime = new Date(systemClock.wallMs() + 35_000).toISOString();
+    await installed.patch("cluster", "lab", {
+      quorumOverride: { expectedVotes: 1, reason: "the others burnt", expirationTime },
+    });
+    await untilQuorate(0);
+    await controllers(0);
+    await systemClock.sleep(Date.parse(expirationTime) - systemClock.wallMs());
+    await controllers(3);
+    await untilQuorate(2);
+    neverTwo(scene());
+  });
+
   it(`the network goes away 0.2 to 1.5 s after one is quorate, ${CUTS} times: its guest never runs twice`, async () => {
     const { installed } = scene();
     for (let round = 0; round < CUTS; round++) {

@@ -134,4 +134,14 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     await installed.patch("cluster", "lab", { migration: { network: "10.7.0.0/24" } });
     await waitFor(() => goesTo("10.7.0.1").then(() => true), 60_000, "a run over the network for copies");
   });
+
+  it("moves in the clear and in another network, if its Migration says so", async () => {
+    const { lab, installed } = scene();
+    const spec = { guestName: "web1", targetNodeName: "n1", type: "Insecure", network: "10.6.1.0/24" };
+    await installed.apply({ kind: "Migration", metadata: { name: "plain" }, spec });
+    await installed.untilRunning("web1", 120_000, "n1");
+    const ended = await Promise.all(lab.hosts.map((host) => host.output("ss", ["-Htn", "state", "all"])));
+    assert.match(ended.join(), /10\.6\.1\.1:8473/);
+    for (const [disk, { records }] of kept) assert.deepEqual(await recordsIn(lab.host("n1"), disk), records);
+  });
 });

@@ -5,7 +5,7 @@ import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";
 import { sceneOf, unlessLong } from "./scene.ts";
-import { hostOf, installSharedGuest, untilOnline } from "./shared-guest.ts";
+import { hostOf, installSharedGuest, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = unlessLong("qdevice.host.test.ts has real QDevices");
@@ -77,5 +77,23 @@ describe("two hosts with an outside vote", { skip }, () => {
       await untilOnline(installed, host);
       await installed.untilCondition("QDeviceConnected", 60_000);
     }
+  });
+
+  it("a server that is a guest of the cluster gets no vote", async () => {
+    const { lab, installed } = scene();
+    // The tiny guest has no network. So a machine of the lab has the hardware address that this guest declares.
+    const macAddress = await lab.host("n3").output("cat", ["/sys/class/net/eth1/address"]);
+    const machine = { networks: [{ name: "net0", bridge: "br0", macAddress }] };
+    const volumes = [{ name: "root", storageName: SHARED, size: "1Mi" }];
+    await installed.apply({ kind: "Guest", metadata: { name: "arbiter" }, spec: { machine, volumes } });
+    const qdevice = {
+      managed: false,
+      host: lab.host("n3").address(1),
+      certificateAuthority: lab.controlPlane.authority,
+    };
+    await installed.patch("cluster", "lab", { qdevice });
+    const isRefused = async () => (await installed.cluster()).status?.rollout?.reason?.includes("is the guest arbiter");
+    await waitFor(isRefused, 60_000, "the refusal", { intervalMs: 1_000 });
+    await untilVotes(lab.host("n1"), 2);
   });
 });

@@ -12,6 +12,7 @@ import {
 } from "../../storage/index.ts";
 import type { Verdict } from "./admission.ts";
 import type { Connection } from "./connection.ts";
+import type { PlainStreams } from "./plain-streams.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 import { receiveStream } from "./receive.ts";
 
@@ -44,6 +45,12 @@ export interface Receive {
   readonly done: Promise<void>;
 }
 
+/** What all connections of a server share. */
+export interface Streams {
+  readonly receives: Map<string, Receive>;
+  readonly plain: PlainStreams;
+}
+
 const CLEAN_UP_MS = 5_000;
 
 /** Carries out the requests of peers, if they are allowed. */
@@ -52,7 +59,7 @@ export async function answer(
   peer: string,
   connection: Connection,
   options: ServedVolumes,
-  receives: Map<string, Receive>,
+  { receives, plain }: Streams,
 ): Promise<Result> {
   if (request.op === "describe") {
     const volumes = request.volumes.map((volume) => located(volume, options));
@@ -69,6 +76,10 @@ export async function answer(
     await requireMember(options, peer);
     await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
   };
+  if (request.op === "receive" && request.plain) {
+    await admit();
+    await plain.invite(connection);
+  }
   await earlierChange(volume, receives, options.clock ?? systemClock);
   await admit();
   switch (request.op) {

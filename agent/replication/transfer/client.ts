@@ -9,6 +9,7 @@ import type { Dialect } from "./dialect.ts";
 import { MAX_ANSWER_BYTES } from "./frames.ts";
 import { commonDialect, hello, isOldAnswer } from "./handshake.ts";
 import { commonName, TLS_VERSION, type TlsIdentity } from "./identity.ts";
+import { followInvitation } from "./plain-streams.ts";
 import { DEFAULT_PORT, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
 import type { RateLimit } from "./rate-limit.ts";
 import { sendStream } from "./send.ts";
@@ -26,6 +27,8 @@ export interface TransferPeer {
   readonly addresses: readonly string[];
   readonly port?: number;
   readonly identity: TlsIdentity;
+  /** Streams go in the clear. */
+  readonly isInsecure?: boolean;
   /** Holds together with streams to other peers, beside the limit of each stream. */
   readonly sharedLimit?: RateLimit | undefined;
 }
@@ -61,9 +64,14 @@ export class TransferClient implements ReplicationTarget {
       volume,
       stream: { to: step.to.id, ...(step.from === undefined ? {} : { from: step.from.id }) },
       ...(marks === undefined ? {} : { marks }),
+      ...(this.#peer.isInsecure === true ? { plain: true } : {}),
     };
     return this.#with(signal, async (connection, dialect) => {
-      await this.#request(connection, dialect, request);
+      const answer = await this.#request(connection, dialect, request);
+      if (this.#peer.isInsecure === true && answer !== "ready") {
+        await followInvitation(connection, answer, signal);
+        await this.#answer(connection);
+      }
       return sendStream(connection, stream, this.#clock, this.#peer.sharedLimit);
     });
   }

@@ -1,19 +1,43 @@
-import type { TLSSocket } from "node:tls";
+import type { Socket } from "node:net";
 import { aliveFrame, connectionLost, FrameReader, FrameType, header, messageFrame } from "./frames.ts";
 import { ALIVE_EVERY_MS } from "./protocol.ts";
 
 /** One end of a connection, for messages and for a stream of data. */
 export class Connection {
-  readonly reader: FrameReader;
-  readonly #socket: TLSSocket;
+  readonly #maxMessageBytes: number;
+  #socket: Socket;
+  #reader: FrameReader;
 
   /** @param maxMessageBytes of a message from the other side */
-  constructor(socket: TLSSocket, maxMessageBytes: number) {
+  constructor(socket: Socket, maxMessageBytes: number) {
+    this.#maxMessageBytes = maxMessageBytes;
     this.#socket = socket;
-    this.reader = new FrameReader(socket, maxMessageBytes);
+    this.#reader = this.#readerOf(socket);
+  }
+
+  get reader(): FrameReader {
+    return this.#reader;
+  }
+
+  get addresses(): { readonly local: string; readonly remote: string } {
+    const { localAddress: local, remoteAddress: remote } = this.#socket;
+    if (local === undefined || remote === undefined) throw connectionLost("the connection is closed");
+    return { local, remote };
+  }
+
+  /** From now on, all goes over this socket. The first one stays open as long, so that the limit of connections still counts it. */
+  goOnWith(socket: Socket): void {
+    const first = this.#socket;
+    socket.once("close", () => first.destroy());
+    this.#socket = socket;
+    this.#reader = this.#readerOf(socket);
+  }
+
+  #readerOf(socket: Socket): FrameReader {
     // Errors come out of reading and writing.
     socket.on("error", () => {});
     socket.setNoDelay(true);
+    return new FrameReader(socket, this.#maxMessageBytes);
   }
 
   async send(value: unknown): Promise<void> {

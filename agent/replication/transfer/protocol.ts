@@ -40,6 +40,8 @@ const REQUESTS = {
     /** Announces a stream: its last version and its base. Without a base, the whole volume is sent. */
     stream: record({ to: versionId, from: optional(versionId) }),
     marks: optional(list(mark)),
+    /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
+    plain: optional(only(true)),
   }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),

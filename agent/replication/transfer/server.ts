@@ -2,12 +2,13 @@ import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { classify, QuorateError } from "../../../errors.ts";
 import type { Logger } from "../../../log.ts";
-import { answer, type Receive, requireMember, type ServedVolumes } from "./answer.ts";
+import { answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 import { Connection } from "./connection.ts";
 import { MAX_REQUEST_BYTES } from "./frames.ts";
 import { answerToHello, dialectOf } from "./handshake.ts";
 import { peerNode, TLS_VERSION, type TlsIdentity } from "./identity.ts";
 import { Listeners } from "./listeners.ts";
+import { PlainStreams } from "./plain-streams.ts";
 import { parseRequest, refusal } from "./protocol.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
@@ -53,6 +54,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
     rejectUnauthorized: true,
     handshakeTimeout: options.handshakeWithinMs ?? HANDSHAKE_WITHIN_MS,
   });
+  const plain = new PlainStreams(options.listen.port === 0 ? 0 : options.listen.port + 1);
   const proven = new Map<string, number>();
   const unproven = limitUnproven(server, options.log);
   server.on("tlsClientError", (error, socket) => {
@@ -65,7 +67,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
     open.add(socket);
     socket.once("close", () => open.delete(socket));
     socket.setKeepAlive(true, 10_000);
-    serve(socket, proven, options, receives).catch((error: unknown) => {
+    serve(socket, proven, options, { receives, plain }).catch((error: unknown) => {
       options.log.error({ err: error }, "a transfer connection failed");
       socket.destroy();
     });
@@ -136,7 +138,7 @@ async function serve(
   socket: TLSSocket,
   proven: Map<string, number>,
   options: TransferServerOptions,
-  receives: Map<string, Receive>,
+  streams: Streams,
 ): Promise<void> {
   const connection = new Connection(socket, MAX_REQUEST_BYTES);
   try {
@@ -155,7 +157,7 @@ async function serve(
     }
     const dialect = dialectOf(message);
     const request = parseRequest(dialect.readRequest(message));
-    const result = await answer(request, peer, connection, options, receives);
+    const result = await answer(request, peer, connection, options, streams);
     await connection.send({ ok: true, result: dialect.writeResult(request, result) });
   } catch (error) {
     const { reason, message } = classify(error);

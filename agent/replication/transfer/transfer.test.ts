@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { after, afterEach, before, beforeEach, describe, test } from "node:test";
 import { connect } from "node:tls";
 import { QuorateError } from "../../../errors.ts";
@@ -339,6 +341,28 @@ describe("a stream", () => {
     });
     abort.abort();
     await assert.rejects(first, { reason: "Aborted" });
+  });
+
+  test("an Insecure stream goes beside the TLS connection, and is admitted and aborted like any other", async () => {
+    let overTls = 0;
+    await using tap = createTcpServer((socket) => {
+      socket.on("data", (data) => (overTls += data.length));
+      pipeline(socket, connectTcp(server.port, "127.0.0.1"), socket, () => {});
+    }).listen(0, "127.0.0.1");
+    await once(tap, "listening");
+    const { port } = tap.address() as { port: number };
+    const client = new TransferClient({ node: "n2", addresses: ["127.0.0.1"], port, identity: n1, isInsecure: true });
+    storage.receive = shell(`test $(wc -c) = ${8 * MIB}`);
+    const send = (name: string) =>
+      client.receive({ ...sending, volume: { ...volume, volume: name }, produce: produce("head -c 8M /dev/urandom") });
+    assert.deepEqual(await Promise.all([send("root"), send("data")]), [8 * MIB, 8 * MIB]);
+    assert.ok(overTls < 20_000, `${overTls} bytes`);
+    const onBytes = () => void server.abortReceives(100);
+    await assert.rejects(client.receive({ ...sending, produce: produce("exec cat /dev/zero"), onBytes }), {
+      reason: "ConnectionLost",
+    });
+    verdict = async () => ({ allowed: false, reason: "NotOwner", message: "" });
+    await assert.rejects(send("root"), { reason: "NotOwner" });
   });
 
   test("a node is reached at the first of its addresses that answers, also after it has moved", async () => {

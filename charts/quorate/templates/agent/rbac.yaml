@@ -13,7 +13,7 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "agent") | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, haresources, replicationjobs]
+    resources: [clusters, clusternodes, guests, haresources, migrations, replicationjobs]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
     resources: [clusternodes/status, guests/status, haresources/status, replicationjobs/status, recoverypoints/status]

@@ -1,0 +1,38 @@
+import { createSocket } from "node:dgram";
+import { lookup } from "node:dns/promises";
+import type { Clock } from "../../clock.ts";
+import type { Guest } from "../../crds/index.ts";
+import { macAddressOf } from "../guests/index.ts";
+import type { Host } from "../host/index.ts";
+
+const DISCARD_PORT = 9;
+/** A neighbour answers within this time. */
+const ANSWER_MS = 300;
+
+/**
+ * The guest that answers at this address or name. Guests choose their IP addresses themselves, so one is known by its hardware address.
+ * @returns undefined also for a guest that does not run, or is behind a router
+ */
+export async function guestAt(
+  server: string,
+  guests: readonly Guest[],
+  host: Host,
+  clock: Clock,
+): Promise<string | undefined> {
+  const owners = new Map(
+    guests.flatMap(({ metadata: { name, namespace = "" }, spec, status }) =>
+      (spec.machine?.networks ?? []).map((network) => [
+        network.macAddress?.toLowerCase() ?? macAddressOf({ name, namespace }, status?.vmid ?? 0, network.name),
+        name,
+      ]),
+    ),
+  );
+  const found = owners.size === 0 ? undefined : await lookup(server).catch(() => undefined);
+  if (found === undefined) return undefined;
+  // Any packet makes the kernel ask who has the address.
+  await using socket = createSocket(found.family === 6 ? "udp6" : "udp4").on("error", () => {});
+  socket.send("", DISCARD_PORT, found.address);
+  await clock.sleep(ANSWER_MS);
+  const { stdout } = await host.run("ip", ["neighbour", "show", "to", found.address], { timeoutMs: 5_000 });
+  return [...owners].find(([mac]) => stdout.includes(`lladdr ${mac}`))?.[1];
+}

@@ -1,0 +1,91 @@
+/**
+ * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a port and a ticket, and both sides
+ * go on there. The port is open only while a ticket is out.
+ */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { classify, QuorateError } from "../../../errors.ts";
+import type { Connection } from "./connection.ts";
+import { Listeners } from "./listeners.ts";
+import { number, record, text } from "./schema.ts";
+
+const TICKET_CHARACTERS = 64;
+const WITHIN_MS = 10_000;
+
+/** The receiver's side. */
+export class PlainStreams {
+  readonly #listeners: Listeners;
+  readonly #awaited = new Map<string, { readonly address: string; readonly take: (socket: Socket) => void }>();
+  #listening: Promise<void> = Promise.resolve();
+
+  /** @param port 0: any that is free */
+  constructor(port: number) {
+    this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
+  }
+
+  /** Lets the connection go on in the clear. @throws QuorateError NetworkUnreachable */
+  async invite(connection: Connection): Promise<void> {
+    const ticket = randomBytes(TICKET_CHARACTERS / 2).toString("hex");
+    const { promise: came, resolve: take } = Promise.withResolvers<Socket | undefined>();
+    const timer = setTimeout(() => take(undefined), WITHIN_MS);
+    this.#awaited.set(ticket, { address: connection.addresses.local, take });
+    try {
+      await this.#listen();
+      const { port } = this.#listeners;
+      await connection.send({ ok: true, result: { port, ticket } });
+      const socket = await came;
+      if (socket === undefined) throw closedPort(port, "the sender did not come");
+      connection.goOnWith(socket);
+    } finally {
+      clearTimeout(timer);
+      this.#awaited.delete(ticket);
+      await this.#listen();
+    }
+  }
+
+  #listen(): Promise<void> {
+    const next = () => this.#listeners.listenOn([...this.#awaited.values()].map(({ address }) => address));
+    this.#listening = this.#listening.then(next, next);
+    return this.#listening;
+  }
+
+  #accept(socket: Socket): void {
+    const timer = setTimeout(() => socket.destroy(), WITHIN_MS).unref();
+    const read = () => {
+      const ticket = (socket.read(TICKET_CHARACTERS) as Buffer | null)?.toString();
+      if (ticket === undefined) return;
+      clearTimeout(timer);
+      socket.off("readable", read);
+      const awaited = this.#awaited.get(ticket);
+      this.#awaited.delete(ticket);
+      if (awaited === undefined) socket.destroy();
+      else awaited.take(socket);
+    };
+    socket.on("error", () => {}).on("readable", read);
+  }
+}
+
+/** The sender's side. @throws QuorateError NetworkUnreachable, ProtocolError */
+export async function followInvitation(
+  connection: Connection,
+  invitation: unknown,
+  signal?: AbortSignal,
+): Promise<void> {
+  const { port, ticket } = record({ port: number, ticket: text })(invitation, "result");
+  const socket = connect({ host: connection.addresses.remote, port });
+  try {
+    await once(socket, "connect", {
+      signal: AbortSignal.any([AbortSignal.timeout(WITHIN_MS), ...(signal ? [signal] : [])]),
+    });
+  } catch (error) {
+    socket.destroy();
+    throw closedPort(port, classify(error).message);
+  }
+  socket.write(ticket);
+  connection.goOnWith(socket);
+}
+
+function closedPort(port: number, why: string): QuorateError {
+  return new QuorateError("NetworkUnreachable", `an Insecure transfer needs TCP port ${port} of the target: ${why}`);
+}
