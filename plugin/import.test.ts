@@ -15,6 +15,7 @@ const conf = (change: (text: string) => string = (text) => text) =>
   crypto_hash: sha512
   token: 4000
   max_messages: 30
+  consensus: 9000
 }
 nodelist {
   node {
@@ -50,7 +51,8 @@ const propose = (items: ClusterNode[]) =>
 test("one host tells of the whole cluster: its objects are proposed, and what would change", async () => {
   const { manifests, next } = await propose(reports({ a: conf() }));
   assert.match(manifests, /^# Cluster "Web" as a runs it, version 4\./);
-  assert.match(manifests, /^# {3}- totem.max_messages: 30$/m);
+  assert.match(manifests, /^# {3}- totem.consensus: 9000$/m);
+  assert.doesNotMatch(manifests, /max_messages/, "its tuning stays");
   assert.match(next, /^Nothing is changed\..*kubectl quorate adopt -n web$/);
   const [cluster, ...nodes] = loadAll(manifests) as { kind: string; metadata: object; spec: object }[];
   assert.deepEqual(cluster?.metadata, { name: "web", namespace: "web" });

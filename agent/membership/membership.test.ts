@@ -28,7 +28,7 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
   let key: WantedKey = { fingerprint: oldPrint, revision: 1 };
   const published = { "corosync.conf": sampleConf(4), version: "4", admitted: '["n1"]', keysNamespace: "quorate" };
   const caches = {
-    self: () => ({ metadata: { name: "n1" }, status: { nodeId: 1 } }),
+    self: () => ({ metadata: { name: "n1" }, spec: {}, status: { nodeId: 1 } }),
     cluster: () => ({ metadata: { name: "lab" } }),
     corosyncConfig: () => ({
       metadata: { name: "quorate-corosync" },

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import type { Host } from "../../host/index.ts";
 import {
   branchConformance,
   carry,
@@ -17,12 +18,27 @@ const skip = btrfsMissing();
 async function open(): Promise<StoragesUnderTest> {
   const machine = await startBtrfsHost("here", "there");
   const { host } = machine;
+  return { host, ...storagesOn(host), close: async () => machine[Symbol.asyncDispose]() };
+}
+
+function storagesOn(host: Host) {
   const storage = (path: string) => openStorage(host, { name: "tank", type: "Btrfs", path });
+  return { here: storage("/run/here"), there: storage("/run/there") };
+}
+
+/** The host for an agent that makes so many changes, and no more. */
+function endedAt(steps: number, host: Host): Host {
+  let left = steps;
+  const step = <T>(change: () => Promise<T>) =>
+    left-- > 0 ? change() : Promise.reject(new Error("the agent has ended"));
   return {
-    host,
-    here: storage("/run/here"),
-    there: storage("/run/there"),
-    close: async () => machine[Symbol.asyncDispose](),
+    ...host,
+    run: (command, args, options) =>
+      ["snapshot", "delete", "sync"].includes(args[1] ?? "")
+        ? step(() => host.run(command, args, options))
+        : host.run(command, args, options),
+    writeFileAtomic: (...args) => step(() => host.writeFileAtomic(...args)),
+    folders: { ...host.folders, rename: (...args) => step(() => host.folders.rename(...args)) },
   };
 }
 
@@ -98,6 +114,32 @@ describe("btrfs", { skip }, () => {
     await assert.rejects(on.there.activate(root, root.guest), { reason: "StorageFailed" });
     await assert.rejects(async () => on.there.replication?.remove(root, "146-0"), { reason: "StorageFailed" });
     assert.equal(await sh(`head -c 5 ${path}`), "newer");
+  });
+
+  it("is ended at every step of a failover and of the way back: the next agent goes on, and nothing is lost", async () => {
+    for (let step = 0, isEnded = true; isEnded; step++) {
+      const { root, path } = await made(on, 200 + step);
+      const from = await snapshot(on.here, root, 1);
+      await carry(on, root, { to: from });
+      await sh(`printf later | dd of=${path} conv=notrunc`);
+      const goOn = async ({ here, there }: Pick<StoragesUnderTest, "here" | "there">) => {
+        await sh(`printf other | dd of=${(await there.activate(root, root.guest)).path} conv=notrunc`);
+        const to = (await there.inspect([root]))[0]?.versions[1] ?? (await snapshot(there, root, 2));
+        const [old] = await here.inspect([root]);
+        if (old?.replicaOf === undefined) await here.replication?.branchOff(root, `${root.vmid}-0`, from, 0, true);
+        if (old?.versions.length === 1) await carry({ ...on, here: there, there: here }, root, { from, to });
+      };
+      isEnded = false;
+      await goOn(storagesOn(endedAt(step, on.host))).catch((error: unknown) => {
+        assert.match(String(error), /the agent has ended/);
+        isEnded = true;
+      });
+      await goOn(on);
+      const disk = (await on.here.activate(root, root.guest)).path;
+      const found = await sh(`head -qc 5 ${disk} /run/here/kept-vm-${root.vmid}-*/last/disk.raw`);
+      assert.match(found, /^other(later)+$/, `step ${step}`);
+      assert.ok(isEnded || step > 10, `only ${step} steps`);
+    }
   });
 
   it("changes nothing of a volume whose record is lost, and takes no other file system for an empty storage", async () => {
