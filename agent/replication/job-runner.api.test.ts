@@ -58,7 +58,7 @@ describe("the status of a job on a real API server", { skip }, () => {
       metadata: { name: "web1", namespace },
       status: { nodeName: node, vmid: 100, lastNodeName: node, volumes: [{ name: "root" }] },
     } as Guest;
-    const cluster = { metadata: { name: "lab", namespace } } as Cluster;
+    const cluster = { spec: { replication: { maxParallelRuns: 4 } }, metadata: { name: "lab", namespace } } as Cluster;
     const runner = new JobRunner({
       node,
       namespace,

@@ -12,7 +12,7 @@ import {
   type ReplicationJobStatus,
 } from "../../crds/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
-import { KubeClient } from "../../kube/index.ts";
+import { KubeClient, rfc3339 } from "../../kube/index.ts";
 import { processLog } from "../../log.ts";
 import { applyAll, condition, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
@@ -27,6 +27,12 @@ describe("the replication controller", { skip }, () => {
   let controller: RunningController;
   const namespace = "lab";
   const told: string[] = [];
+  let origin: number | undefined;
+  /** Counted from the last time of the schedule before the first call. A try in the far future would count as one under a wrong clock. */
+  const at = (minutes: number, seconds: number) => {
+    origin ??= Math.floor(systemClock.wallMs() / 300_000) * 300_000;
+    return rfc3339(origin + (minutes * 60 + seconds) * 1000);
+  };
 
   const cluster = {
     kind: "Cluster",
@@ -148,9 +154,9 @@ describe("the replication controller", { skip }, () => {
         true,
       ),
     );
-    const lastAttemptTime = "2027-01-01T00:01:00Z";
+    const lastAttemptTime = at(1, 0);
     await report("web1.n2", { state: "Idle", lastAttemptTime, failCount: 0 });
-    await jobIs("web1.n2", (one) => assert.equal(one.status?.nextSyncTime, "2027-01-01T00:05:09Z"));
+    await jobIs("web1.n2", (one) => assert.equal(one.status?.nextSyncTime, at(5, 9)));
     await report("web1.n2", {
       state: "Failed",
       lastAttemptTime,
@@ -158,7 +164,7 @@ describe("the replication controller", { skip }, () => {
       lastRun: { outcome: "Failed", reason: "NoSpace", message: "tank is full" },
     });
     await jobIs("web1.n2", (one) =>
-      assert.deepEqual([one.status?.nextSyncTime, condition(one, "Ready")], ["2027-01-01T00:06:00Z", "False NoSpace"]),
+      assert.deepEqual([one.status?.nextSyncTime, condition(one, "Ready")], [at(6, 0), "False NoSpace"]),
     );
     await agentReady("n2", false);
     await jobIs("web1.n2", (one) =>
@@ -180,11 +186,11 @@ describe("the replication controller", { skip }, () => {
     );
     await applyAll(controlPlane, namespace, [job("web1", "n2", { schedule: "*/5", suspend: false })]);
     await jobIs("web1.n2", (one) => assert.equal(one.status?.state, "Idle"));
-    await report("web1.n2", { state: "Running", lastAttemptTime: "2027-01-01T00:05:00Z", failCount: 0 });
+    await report("web1.n2", { state: "Running", lastAttemptTime: at(5, 0), failCount: 0 });
     await jobIs("web1.n2", (one) =>
-      assert.deepEqual([one.status?.state, one.status?.nextSyncTime], ["Running", "2027-01-01T00:10:09Z"]),
+      assert.deepEqual([one.status?.state, one.status?.nextSyncTime], ["Running", at(10, 9)]),
     );
-    await report("web1.n2", { state: "Idle", lastAttemptTime: "2027-01-01T00:05:00Z", failCount: 0 });
+    await report("web1.n2", { state: "Idle", lastAttemptTime: at(5, 0), failCount: 0 });
   });
 
   it("says in a condition what is wrong, and takes it back when it is put right", async () => {
@@ -223,7 +229,7 @@ describe("the replication controller", { skip }, () => {
         lastTransitionTime: "2026-01-01T00:00:00Z",
       },
     ];
-    await report("web1.n2", { state: "Idle", lastAttemptTime: "2027-01-01T00:05:00Z", conditions });
+    await report("web1.n2", { state: "Idle", lastAttemptTime: at(5, 0), conditions });
     await eventually(
       "gone",
       () => client.get(REPLICATION_JOBS, { namespace, name: "web1.n2" }),
@@ -233,7 +239,7 @@ describe("the replication controller", { skip }, () => {
   });
 
   it("does not wait for copies on a node that is gone, and tells that they stay", async () => {
-    await report("web1.n3", { state: "Idle", lastAttemptTime: "2027-01-01T00:05:00Z" });
+    await report("web1.n3", { state: "Idle", lastAttemptTime: at(5, 0) });
     await controlPlane.kubectl(["delete", "clusternode", "n3", "-n", namespace]);
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n3", "-n", namespace, "--timeout=10s"]);
     assert.deepEqual(told, ["CopiesLeft"]);
