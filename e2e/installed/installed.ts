@@ -79,6 +79,7 @@ export class Installed {
     await execa(helm, [...chart, "--kubeconfig", lab.kubeconfig, "--wait", "--timeout", "120s", ...sets], {
       timeout: 150_000,
     });
+    await untilClustersAreTaken(lab);
     return new Installed(lab, image.archive);
   }
 
@@ -273,6 +274,19 @@ export class Installed {
       { intervalMs: 250 },
     );
   }
+}
+
+/** The policy `PLAIN_CLUSTERS` needs the schema of the kind. The API server reads that some seconds late, and refuses every Cluster until then. */
+async function untilClustersAreTaken(lab: Lab): Promise<void> {
+  const metadata = { name: "probe", namespace: "default" };
+  const input = JSON.stringify({
+    apiVersion: API_VERSION,
+    kind: "Cluster",
+    metadata,
+    spec: { links: [{ network: "10.6.0.0/24" }] },
+  });
+  const isTaken = () => lab.kubectl(["create", "--dry-run=server", "-f", "-"], { input });
+  await waitFor(isTaken, 60_000, "the API server to take a Cluster", { intervalMs: 500 });
 }
 
 export interface Manifest {
