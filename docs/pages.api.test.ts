@@ -8,7 +8,7 @@ import { systemClock } from "../clock.ts";
 import { Controllers } from "../controllers/controllers.ts";
 import { FakeAgent, FakeRing, startApi } from "../controllers/membership/testing/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
-import { PLAIN_CLUSTERS } from "../e2e/installed/index.ts";
+import { PLAIN_CLUSTERS, untilClustersAreTaken } from "../e2e/installed/index.ts";
 import { KubeClient } from "../kube/index.ts";
 import { until } from "../kube/testing/until.ts";
 import { processLog } from "../log.ts";
@@ -44,6 +44,7 @@ describe("a reader who types what the pages say", { skip }, () => {
     const { kubeconfig, binaries } = controlPlane;
     reader = { kubeconfig, path: [dirname(binaries.kubectl ?? ""), join(import.meta.dirname, "../bin")], folder };
     await controlPlane.kubectl(["apply", "-f", PLAIN_CLUSTERS]);
+    await untilClustersAreTaken(controlPlane);
     const nodes = NODES.map((name) => ({ apiVersion: "v1", kind: "Node", metadata: { name } }));
     const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: nodes });
     await controlPlane.kubectl(["apply", "-f", "-"], { input });

@@ -277,7 +277,9 @@ export class Installed {
 }
 
 /** The policy `PLAIN_CLUSTERS` needs the schema of the kind. The API server reads that some seconds late, and refuses every Cluster until then. */
-async function untilClustersAreTaken(lab: Lab): Promise<void> {
+export async function untilClustersAreTaken(api: {
+  kubectl(args: string[], options: { input: string }): Promise<unknown>;
+}): Promise<void> {
   const metadata = { name: "probe", namespace: "default" };
   const input = JSON.stringify({
     apiVersion: API_VERSION,
@@ -285,7 +287,7 @@ async function untilClustersAreTaken(lab: Lab): Promise<void> {
     metadata,
     spec: { links: [{ network: "10.6.0.0/24" }] },
   });
-  const isTaken = () => lab.kubectl(["create", "--dry-run=server", "-f", "-"], { input });
+  const isTaken = () => api.kubectl(["create", "--dry-run=server", "-f", "-"], { input });
   await waitFor(isTaken, 60_000, "the API server to take a Cluster", { intervalMs: 500 });
 }
 
