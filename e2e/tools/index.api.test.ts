@@ -22,10 +22,7 @@ describe("building a program that is not there yet", { skip }, () => {
     assert.equal(progress.match(/building loopback from/g)?.length, 1, progress);
     assert.match(progress, /waiting for it/);
     const path = first.stdout.trim();
-    assert.match(
-      execFileSync(path, { env: { CNI_COMMAND: "VERSION" }, input: '{"cniVersion":"1.0.0"}' }).toString(),
-      /supportedVersions/,
-    );
+    assert.match(execFileSync(path, { env: { CNI_COMMAND: "VERSION" } }).toString(), /supportedVersions/);
     assert.deepEqual(readdirSync(join(path, "..")), ["loopback"]);
     assert.deepEqual(
       readdirSync(join(cache, "tools")).filter((name) => name.includes("lock")),
