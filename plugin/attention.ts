@@ -1,5 +1,6 @@
-import type { Condition } from "../crds/index.ts";
-import type { ClusterView } from "./cluster-view.ts";
+import { type Condition, findCondition } from "../crds/index.ts";
+import { duration } from "./age.ts";
+import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
 
 /** A problem that a person should look at. */
 export interface Concern {
@@ -12,6 +13,8 @@ export interface Concern {
 const BAD_WHEN_TRUE = new Set(["Failed", "Error", "QuorumOverridden", "AddressDrift"]);
 /** Either value is normal. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable"]);
+/** Controllers that run have called a silent agent lost long before. */
+const UNNOTICED_MS = 30_000;
 
 /** The conditions of all objects that are not as they should be. A summary `Ready` counts only where no other says why. */
 export function concerns(view: ClusterView): Concern[] {
@@ -31,6 +34,17 @@ export function concerns(view: ClusterView): Concern[] {
     const { kind, metadata } = object;
     return (causes.length > 0 ? causes : bad).map((condition) => ({ kind, name: metadata.name, condition }));
   });
+}
+
+/** A warning when nobody keeps the status true, as when the controllers went off with the hosts. It shows by agents that are called ready, and are all silent. */
+export function outOfDate(view: ClusterView): string | undefined {
+  const silences = view.nodes
+    .filter((node) => findCondition(node, "AgentReady")?.status === "True")
+    .flatMap(({ metadata }) => leaseOfNode(view, metadata.name)?.spec?.renewTime ?? [])
+    .map((time) => view.nowMs - Date.parse(time));
+  const silence = Math.min(...silences);
+  if (silences.length === 0 || silence < UNNOTICED_MS) return undefined;
+  return `the status is out of date: no agent was heard for ${duration(silence)}, and no controller has noticed; look at the hosts, the controllers and your clock`;
 }
 
 /** Whether a condition says that something is wrong or not known. */

@@ -24,6 +24,11 @@ function webWith(status: object, spec: object = {}): ClusterView {
 }
 
 describe("kubectl quorate why", () => {
+  it("does not call a guest fine that has not started yet", () => {
+    const conditions = [condition("Ready", "False", "NotRunning", "it should run on n1, but is Stopped there")];
+    assert.match(why(webWith({ conditions })), /WHY\n- it should run on n1, .* may wait for its turn/);
+  });
+
   it("says of a guest that is as asked for that it is, and where else it could be", () => {
     assert.equal(
       why(labView(NOW)),

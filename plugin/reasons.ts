@@ -1,5 +1,6 @@
 import { findCondition, type Guest, guestsOfRule, type HAResource, isLeaving } from "../crds/index.ts";
 import { duration } from "./age.ts";
+import { outOfDate } from "./attention.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 
@@ -10,12 +11,15 @@ import { isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 export function reasonsOf(view: ClusterView, resource: HAResource, guest: Guest | undefined): string[] {
   const one = { view, resource, guest };
   const found = CHECKS.flatMap((check) => check(one));
-  const { state } = resource.status ?? {};
-  const calm =
-    state === resource.spec.state
-      ? "it is as asked for, and no rule wants it elsewhere"
-      : "nothing stands in its way: the controllers work on it";
-  return [...(found.length > 0 ? found : [calm]), ...dataNowhereElse(one)];
+  return [outOfDate(view) ?? [], found.length > 0 ? found : withoutObstacle(resource), dataNowhereElse(one)].flat();
+}
+
+function withoutObstacle(resource: HAResource): string {
+  if (resource.status?.state !== resource.spec.state) return "nothing stands in its way: the controllers work on it";
+  const ready = findCondition(resource, "Ready");
+  if (ready?.status !== "False") return "it is as asked for, and no rule wants it elsewhere";
+  const turn = "; after a boot of its host it may wait for its turn (event WaitsForItsTurn)";
+  return `${ready.message}${resource.spec.state === "Started" ? turn : ""}`;
 }
 
 interface Case {

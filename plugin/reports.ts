@@ -8,7 +8,7 @@ import {
   type ReplicationJob,
   type ReplicationRun,
 } from "../crds/index.ts";
-import { concerns, isBad } from "./attention.ts";
+import { concerns, isBad, outOfDate } from "./attention.ts";
 import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
 
 /**
@@ -26,6 +26,8 @@ export interface StatusReport {
 export interface ClusterReport {
   readonly name: string;
   readonly namespace: string;
+  /** Why nothing in the report can be believed. */
+  readonly outOfDate: string | undefined;
   readonly quorate: boolean | undefined;
   readonly votes: { readonly present: number; readonly expected: number; readonly needed: number } | undefined;
   /** Of the vote count, such as Qdevice. */
@@ -151,12 +153,14 @@ export function statusReport(view: ClusterView): StatusReport {
   };
 }
 
-function clusterReport({ namespace, cluster }: ClusterView): ClusterReport {
+function clusterReport(view: ClusterView): ClusterReport {
+  const { namespace, cluster } = view;
   const { quorum, config, leader, timings, rollout } = cluster.status ?? {};
   const synced = findCondition(cluster, "ConfigInSync");
   return {
     name: cluster.metadata.name,
     namespace,
+    outOfDate: outOfDate(view),
     quorate: quorum?.quorate,
     votes:
       quorum?.quorate === undefined
@@ -215,7 +219,7 @@ function nodeReport(view: ClusterView, node: ClusterNode): NodeReport {
       renewTime: renewTime(view, metadata.name),
     },
     watchdog: isLost(node) ? LOST_WATCHDOG : { armed: status?.watchdog?.armed, summary: status?.watchdog?.summary },
-    problems: problemsOf(node),
+    problems: [outOfDate(view) ?? [], problemsOf(node)].flat(),
   };
 }
 

@@ -42,6 +42,13 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     );
   });
 
+  it("warns first when all hosts went silent, and no controller is left to say so", () => {
+    const later = { ...labView(NOW), nowMs: NOW + 70_000 };
+    assert.match(statusOf(later, plain), /^WARNING: the status is out of date: no agent was heard for 71s/);
+    assert.match(nodesOf(later), /out of date/);
+    assert.doesNotMatch(statusOf({ ...later, leases: undefined }, plain), /out of date/);
+  });
+
   it("says what is wrong after a host was lost, in the words of its conditions", () => {
     const view = labView(NOW, (drafts) => {
       const lost = changed(drafts, "ClusterNode", "n1", ({ status }) => ({

@@ -13,6 +13,7 @@ export interface Look {
 export function showStatus(status: StatusReport, nowMs: number, look: Look): string {
   const { cluster, nodes, guests, replicationJobs, problems } = status;
   const sections = [
+    cluster.outOfDate === undefined ? "" : look.colours.bad(`WARNING: ${cluster.outOfDate}`),
     clusterFacts(cluster, look),
     section("nodes", nodeTable(nodes, nowMs, look), look),
     section("guests", guestTable(guests, nowMs, look), look),
