@@ -94,8 +94,11 @@ async function demo(): Promise<void> {
   });
   await step("what web1 wrote on n1 after the last replication is kept there", async () => {
     const [point] = await installed.untilRecoveryPoints(from.name, 1);
-    for (const words of [["recovery-points"], ["recovery-points", "diff", point?.metadata.name ?? ""]])
+    const name = point?.metadata.name ?? "";
+    for (const verb of [[], ["diff", name], ["close", name]]) {
+      const words = ["recovery-points", ...verb];
       say(`$ kubectl quorate ${words.join(" ")} -n lab\n${await installed.plugin(...words)}`);
+    }
   });
   say(`\n$ ${kubectl} get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
   say(

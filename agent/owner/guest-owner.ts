@@ -82,7 +82,7 @@ export class GuestOwner {
   async whileStopped(name: string, work: () => Promise<void>): Promise<void> {
     const { node, namespace } = this.#options;
     const notStopped = () =>
-      new QuorateError("NotStopped", `${name} runs on ${node}; first: kubectl quorate stop ${name}`);
+      new QuorateError("NotStopped", `${name} runs on ${node}; first: kubectl quorate stop ${name} -n ${namespace}`);
     if (this.#busy.has(name)) throw notStopped();
     this.#busy.add(name);
     try {

@@ -29,10 +29,10 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
     const [state] = await storage.inspect([branch.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
       throw refused(
-        `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node}), and stop it`,
+        `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
       );
     if (resource?.spec.state === "Started")
-      throw refused(`HA is to keep ${name} running; first: kubectl quorate stop ${name}`);
+      throw refused(`HA is to keep ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`);
     const source = await storage.branches.open(branch.name);
     const disk = await storage.activate(branch.volume, uid);
     await storage.branches.keep(branch.volume, clock.wallMs());
