@@ -6,7 +6,7 @@ import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
 import { lastLines, run } from "./run.ts";
 
 const SUITE = "bookworm";
-const BUILD_TIMEOUT_MS = 20 * 60_000;
+const BUILD_TIMEOUT_MS = 40 * 60_000;
 
 const PACKAGES = [
   ...["systemd-sysv", "dbus", "kmod", "procps", "psmisc", "less", "iproute2", "iputils-ping", "ca-certificates"],
@@ -71,8 +71,17 @@ async function build(folder: string, recipe: Recipe, progress: Progress): Promis
   progress(`built the hosts' Debian in ${Math.round((Date.now() - began) / 1000)} s`);
 }
 
-/** Makes a folder with a small Debian, these packages and what they need. @throws QuorateError RootNotBuilt, NoPackageSource */
-export async function bootstrapDebian(folder: string, packages: readonly string[], progress: Progress): Promise<void> {
+/**
+ * Makes a folder with a small Debian, these packages and what they need.
+ * @param components of the archive, beside `main`
+ * @throws QuorateError RootNotBuilt, NoPackageSource
+ */
+export async function bootstrapDebian(
+  folder: string,
+  packages: readonly string[],
+  progress: Progress,
+  components: readonly string[] = [],
+): Promise<void> {
   const onLine = (line: string) => {
     if (line.startsWith("I: ")) progress(`  ${line.slice(3)}`);
   };
@@ -85,7 +94,7 @@ export async function bootstrapDebian(folder: string, packages: readonly string[
     ...LEFT_OUT.map((path) => `--dpkgopt=path-exclude=${path}`),
     `--include=${packages.join(",")}`,
   ];
-  const input = (await aptSources()).join("\n");
+  const input = (await aptSources()).map((source) => [source, ...components].join(" ")).join("\n");
   try {
     await run(["mmdebstrap", ...options, SUITE, folder, "-"], { input, timeoutMs: BUILD_TIMEOUT_MS, onLine });
   } catch (error) {

@@ -25,6 +25,7 @@ const PACKAGES = [
   "qemu-system-x86",
   "qemu-utils",
   "socat",
+  "openssh-client",
   "fence-agents",
   "ipmitool",
   "openipmi",

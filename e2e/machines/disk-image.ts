@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -15,18 +16,22 @@ import {
 import { dirname, join, relative } from "node:path";
 import { bootstrapDebian, buildKernel, modulesInOrder, run } from "../lab/index.ts";
 import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
+import { CONTRIB, ensureZfsModules } from "./zfs-modules.ts";
 
 /** Debian's kernel for real hosts. The one for virtual machines has no drivers for watchdogs. */
 const KERNEL = "linux-image-amd64";
 /** What the initial file system loads. */
 const BOOT_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"];
 const MODULES = [
-  ...["virtio_console", "virtio_rng", "veth", "autofs4", "configfs"],
+  ...["virtio_console", "virtio_rng", "veth", "autofs4", "configfs", "zfs"],
   ...["i6300esb", "softdog", "ib700wdt", "ipmi_si", "ipmi_devintf", "ipmi_watchdog"],
 ];
 const PACKAGES = [
   ...["systemd-sysv", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
   ...["corosync", "libstdc++6"],
+  ...["zfsutils-linux", "openssh-server", "zstd"],
+  // What the bench compares with, and what that uses if it is there.
+  ...["sanoid", "openssh-client", "mbuffer", "lzop", "pv"],
 ];
 /** Started by nobody unless told so, or only slow here. */
 const MASKED = [
@@ -34,8 +39,9 @@ const MASKED = [
   ...["e2scrub_reap.service", "systemd-timesyncd.service", "systemd-update-utmp.service", "systemd-pstore.service"],
   ...["getty@tty1.service", "getty-static.service", "serial-getty@ttyS0.service", "sys-kernel-tracing.mount"],
   ...["proc-sys-fs-binfmt_misc.automount", "proc-sys-fs-binfmt_misc.mount", "dev-hugepages.mount"],
+  ...["zfs.target", "ssh.service", "sanoid.timer"],
 ];
-const DISK_BYTES = 3 * 2 ** 30;
+const DISK_BYTES = 24 * 2 ** 30;
 /** The same for all machines, as their memory knows it. */
 export const SECOND_DISK_BYTES = 2 ** 29;
 /** Otherwise it logs each command twice. */
@@ -53,7 +59,7 @@ export interface MachineImages {
 }
 
 /**
- * The images of a host as a virtual machine, built once (two minutes) and kept in the cache. They do not depend on the sources of Quorate.
+ * The images of a host as a virtual machine, built once (six minutes) and kept in the cache. They do not depend on the sources of Quorate.
  * @throws QuorateError `environment` when they cannot be built
  */
 export async function ensureMachineImages(progress: Progress): Promise<MachineImages> {
@@ -79,8 +85,8 @@ export async function ensureMachineImages(progress: Progress): Promise<MachineIm
         ...{ kernel: join(out, "vmlinux"), initrd: join(out, "initrd") },
       });
       const root = join(work, "root");
-      await bootstrapDebian(root, PACKAGES, progress);
-      await addModules(unpacked, root);
+      await bootstrapDebian(root, PACKAGES, progress, CONTRIB);
+      await addModules(unpacked, root, progress);
       configure(root);
       await makeDisk(root, join(out, "disk.raw"), DISK_BYTES);
       renameSync(out, folder);
@@ -104,9 +110,10 @@ async function makeDisk(root: string, disk: string, bytes: number): Promise<void
 }
 
 /** All modules of the kernel would be 300 MB. */
-async function addModules(unpacked: string, root: string): Promise<void> {
+async function addModules(unpacked: string, root: string, progress: Progress): Promise<void> {
   const [version = ""] = readdirSync(join(unpacked, "lib/modules"));
   const folder = join("lib/modules", version);
+  cpSync(await ensureZfsModules(version, progress), join(unpacked, folder, "updates"), { recursive: true });
   const lists = ["modules.builtin", "modules.builtin.modinfo", "modules.order"].map((name) =>
     join(unpacked, folder, name),
   );

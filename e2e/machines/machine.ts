@@ -21,7 +21,7 @@ import { type Progress, withLock } from "../tools/index.ts";
 import { ensureMachineImages, type MachineImages } from "./disk-image.ts";
 import { hangProcessor } from "./hang-processor.ts";
 import { JsonChannel } from "./json-channel.ts";
-import { qemuArguments } from "./qemu-arguments.ts";
+import { type Purpose, qemuArguments } from "./qemu-arguments.ts";
 
 const CONSOLES = resolve(import.meta.dirname, "../../build/machines");
 /** An emulated processor beside other work is slow. */
@@ -46,6 +46,8 @@ export interface Mishap {
 export interface MachineOptions {
   /** Names its console log in `build/machines`. */
   readonly name: string;
+  /** Default: Watchdogs. */
+  readonly purpose?: Purpose;
   /** A raw disk with ext4, made by `makeSecondDisk`. The machine can read it (`mountSecondDisk`). */
   readonly secondDisk?: string;
   readonly progress?: Progress;
@@ -74,31 +76,38 @@ export class Machine {
 
   /** Starts a machine and returns when it takes commands. It does not boot: the first one did, and all others go on from there. @throws QuorateError */
   static async start(options: MachineOptions): Promise<Machine> {
-    const { progress = () => {} } = options;
+    const { progress = () => {}, purpose = "Watchdogs" } = options;
     await ensureHostPackages(progress);
     const images = await ensureMachineImages(progress);
-    const booted = join(images.folder, `${BOOTED}.qcow2`);
+    const booted = join(images.folder, `${BOOTED}-${purpose}.qcow2`);
     const onWait = (holder: number) => progress(`process ${holder} boots the first machine; waiting for it`);
     await withLock(`${booted}.lock`, onWait, async () => {
       if (existsSync(booted)) return;
       progress("booting the first machine, once");
-      await bootFirst(images, booted);
+      await bootFirst(images, purpose, booted);
     });
     const folder = mkdtempSync(join(tmpdir(), "quorate-machine-"));
     copyFileSync(booted, join(folder, "disk.qcow2"));
-    return Machine.startIn(folder, images, options, BOOTED);
+    return Machine.startIn(folder, images, { ...options, purpose }, BOOTED);
   }
 
   /** @param folder has the machine's disk, and is removed at its end @param state of the disk, from which it goes on; else it boots */
   static async startIn(
     folder: string,
     images: MachineImages,
-    options: MachineOptions,
+    options: MachineOptions & { readonly purpose: Purpose },
     state?: string,
   ): Promise<Machine> {
     const console = join(CONSOLES, `${options.name}.console.log`);
     mkdirSync(CONSOLES, { recursive: true });
-    const command = qemuArguments({ images, folder, console, secondDisk: options.secondDisk, state });
+    const command = qemuArguments({
+      purpose: options.purpose,
+      images,
+      folder,
+      console,
+      secondDisk: options.secondDisk,
+      state,
+    });
     const log = join(folder, "qemu.log");
     const output = openSync(log, "w");
     // The kernel ends QEMU when this process has ended.
@@ -128,6 +137,11 @@ export class Machine {
   /** The path of the console's log. It stays. */
   get console(): string {
     return this.#parts.console;
+  }
+
+  /** A unix socket that leads to `/dev/virtio-ports/line` in the machine. Its folder ends with the machine. */
+  get line(): string {
+    return join(this.#parts.folder, "line");
   }
 
   /** Waits until it takes commands. */
@@ -277,14 +291,15 @@ interface ExecStatus {
 }
 
 /** Boots a machine, and keeps its disk with the state of its memory. */
-async function bootFirst(images: MachineImages, booted: string): Promise<void> {
+async function bootFirst(images: MachineImages, purpose: Purpose, booted: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-machine-"));
   const disk = join(folder, "disk.qcow2");
   await run(["qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", images.disk, disk]);
-  const machine = await Machine.startIn(folder, images, { name: "first-boot" });
+  const machine = await Machine.startIn(folder, images, { name: "first-boot", purpose });
   try {
     const finished = ["systemctl", "is-system-running", "--wait"];
     await machine.run(finished, { exitCodes: [0, 1], timeoutMs: BOOT_LIMIT_MS });
+    if (purpose === "Storage") await machine.run(["modprobe", "zfs"], { timeoutMs: BOOT_LIMIT_MS });
     await machine.keep(BOOTED, booted);
   } finally {
     await machine.end();

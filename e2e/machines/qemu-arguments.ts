@@ -2,7 +2,16 @@ import { existsSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type MachineImages, SECOND_DISK_BYTES } from "./disk-image.ts";
 
+/** Watchdogs need a clock that stays true when the machine is set back. ZFS asks for the time all the time, so it needs a cheap one. */
+const HARDWARE = {
+  Watchdogs: { mebibytes: 1024, clock: "tsc=unstable clocksource=acpi_pm" },
+  Storage: { mebibytes: 3072, clock: "tsc=reliable" },
+};
+
+export type Purpose = keyof typeof HARDWARE;
+
 interface Layout {
+  readonly purpose: Purpose;
   readonly images: MachineImages;
   /** Has the disk, and gets the sockets. */
   readonly folder: string;
@@ -13,7 +22,8 @@ interface Layout {
 }
 
 /** The command that runs a machine. */
-export function qemuArguments({ images, folder, console, secondDisk, state }: Layout): string[] {
+export function qemuArguments({ purpose, images, folder, console, secondDisk, state }: Layout): string[] {
+  const { mebibytes, clock } = HARDWARE[purpose];
   const second = secondDisk ?? join(folder, "empty.raw");
   if (!existsSync(second)) {
     writeFileSync(second, "");
@@ -25,14 +35,16 @@ export function qemuArguments({ images, folder, console, secondDisk, state }: La
   ];
   return [
     ...["qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none"],
-    ...["-M", "q35", "-accel", "tcg,tb-size=256", "-cpu", "Nehalem", "-smp", "1", "-m", "1024"],
+    ...["-M", "q35", "-accel", "tcg,tb-size=256", "-cpu", "Nehalem", "-smp", "1", "-m", String(mebibytes)],
     ...["-rtc", "clock=vm", "-nic", "none", "-device", "virtio-rng-pci"],
     ...["-kernel", images.kernel, "-initrd", images.initrd],
-    ...["-append", "console=ttyS0 mitigations=off random.trust_cpu=on tsc=unstable clocksource=acpi_pm"],
+    ...["-append", `console=ttyS0 mitigations=off random.trust_cpu=on ${clock}`],
     ...["-chardev", `file,id=console,path=${console}`, "-serial", "chardev:console"],
     ...["-qmp", `unix:${join(folder, "control")},server=on,wait=off`],
     ...["-chardev", `socket,id=agent,path=${join(folder, "agent")},server=on,wait=off`, "-device", "virtio-serial-pci"],
     ...["-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0"],
+    ...["-chardev", `socket,id=line,path=${join(folder, "line")},server=on,wait=off`],
+    ...["-device", "virtserialport,chardev=line,name=line"],
     ...disk("first", join(folder, "disk.qcow2"), "format=qcow2"),
     ...disk("second", second, "format=raw,readonly=on"),
     ...["-device", "i6300esb", "-device", "ib700", "-action", "watchdog=reset,reboot=shutdown,shutdown=pause"],
