@@ -1,5 +1,8 @@
 /** Names that several parts of Quorate use. Each is defined only here. */
 
+/** Annotation of a ReplicationJob, with a time: the target is to show its copy as RecoveryPoints of that time. */
+export const INSPECT_ANNOTATION = "quorate.dev/inspect";
+
 /** Annotation of a Guest: it was given disks once, so empty ones are never made for it again. */
 export const PROVISIONED_ANNOTATION = "quorate.dev/provisioned";
 

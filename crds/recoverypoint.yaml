@@ -127,10 +127,11 @@ spec:
                 cause:
                   title: RecoveryPointCause
                   type: string
-                  enum: [NodeLost, NewerCopy, Replaced]
+                  enum: [NodeLost, NewerCopy, CopyChanged, Replaced, Inspected]
                   description: >-
                     Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than the one from
-                    which the guest went on. Replaced: it was the disk of the guest until another RecoveryPoint was promoted.
+                    which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the way. Inspected: a person
+                    asked to look at the copy. Replaced: it was the disk of the guest until another RecoveryPoint was promoted.
                 keptTime:
                   type: string
                   format: date-time

@@ -224,6 +224,16 @@ export interface ClusterStorage {
    */
   path?: string;
   /**
+   * File: each disk is a raw file. Block: each disk is a zvol, which needs type ZFS, and ZFS in the kernel. Default
+   * File. Cannot change.
+   */
+  volumeFormat?: "File" | "Block";
+  /**
+   * Absolute path of a file with the same passphrase on each node. New volumes are encrypted with it, and are sent and
+   * stored encrypted. Type ZFS only. Default: none; then volumes that ZFS encrypts are not replicated.
+   */
+  keyFile?: string;
+  /**
    * Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type
    * Directory only. It is taken at your word: a path that is not really shared loses data on failover.
    */
@@ -2843,6 +2853,21 @@ export interface ReplicationJobSpec {
    */
   transfer: ReplicationTransfer;
   /**
+   * What a first copy does with the snapshots that a volume has already. Skip: they stay on the source. Send: the target
+   * gets them too. Refuse: no first copy is made while a volume has snapshots that no job made. Default Skip.
+   */
+  existingSnapshots?: "Skip" | "Send" | "Refuse";
+  /**
+   * What happens to a snapshot that another tool makes of the copy, and that equals the last replicated one. Keep: it
+   * stays, and the log names it. Remove: the next run destroys it; that needs ZFS in the kernel. Default Keep.
+   */
+  emptySnapshotsOfOthers?: "Keep" | "Remove";
+  /**
+   * Consent to begin anew on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like)
+   * becomes a RecoveryPoint, and all is sent again. Default: none; then such runs are refused.
+   */
+  setAsideOnNodeName?: string;
+  /**
    * What happens to the copy on the target when the job is deleted. Delete: removed. Keep: left. Default Delete.
    */
   removalPolicy: "Delete" | "Keep";
@@ -3161,6 +3186,16 @@ export interface ReplicationPolicySpec {
    */
   suspend: boolean;
   /**
+   * What a first copy does with the snapshots that a volume has already. Skip: they stay on the source. Send: the target
+   * gets them too. Refuse: no first copy is made while a volume has snapshots that no job made. Default Skip.
+   */
+  existingSnapshots?: "Skip" | "Send" | "Refuse";
+  /**
+   * What happens to a snapshot that another tool makes of the copy, and that equals the last replicated one. Keep: it
+   * stays, and the log names it. Remove: the next run destroys it; that needs ZFS in the kernel. Default Keep.
+   */
+  emptySnapshotsOfOthers?: "Keep" | "Remove";
+  /**
    * Snapshots that are kept beyond the one that the next run needs. Default: none.
    */
   retention: Retention;
@@ -3312,8 +3347,9 @@ export interface RecoveryPointStatus {
   volumeName?: string;
   /**
    * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
-   * the one from which the guest went on. Replaced: it was the disk of the guest until another RecoveryPoint was
-   * promoted.
+   * the one from which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
+   * way. Inspected: a person asked to look at the copy. Replaced: it was the disk of the guest until another
+   * RecoveryPoint was promoted.
    */
   cause?: RecoveryPointCause;
   /**
@@ -3349,11 +3385,12 @@ export interface RecoveryPointStatus {
 
 /**
  * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
- * the one from which the guest went on. Replaced: it was the disk of the guest until another RecoveryPoint was
- * promoted.
+ * the one from which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
+ * way. Inspected: a person asked to look at the copy. Replaced: it was the disk of the guest until another
+ * RecoveryPoint was promoted.
  */
-export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "Replaced";
-export const RecoveryPointCause = ["NodeLost", "NewerCopy", "Replaced"] as const;
+export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "CopyChanged" | "Replaced" | "Inspected";
+export const RecoveryPointCause = ["NodeLost", "NewerCopy", "CopyChanged", "Replaced", "Inspected"] as const;
 
 /**
  * What differs between path and basePath, in blocks of 4 KiB. Only while it is Compared.

@@ -2,12 +2,17 @@ import type { Clock } from "../clock.ts";
 import {
   CLUSTER_NODES,
   findCondition,
+  GUESTS,
+  INSPECT_ANNOTATION,
   RECOVERY_POINTS,
+  REPLICATION_JOBS,
   type RecoveryPoint,
   type RecoveryPointSpec,
+  type ReplicationJob,
 } from "../crds/index.ts";
 import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import { rfc3339 } from "../kube/index.ts";
 import { notFound } from "./failures.ts";
 
 export interface PointAt {
@@ -18,6 +23,7 @@ export interface PointAt {
 }
 
 const LOOK_EVERY_MS = 500;
+const SHOWN_WITHIN_MS = 60_000;
 
 /**
  * Changes the spec of a RecoveryPoint, and waits until its agent has done that.
@@ -52,6 +58,45 @@ export async function promote(at: PointAt): Promise<string> {
   } finally {
     await setSpec(at, { state: "Kept" });
   }
+}
+
+/**
+ * Has the target of a job make RecoveryPoints of its copies.
+ * @returns their names, one for each volume
+ * @throws QuorateError DataMissing, NodeNotReady
+ */
+export async function pointsOfCopy(
+  client: Pick<KubeApi, "get" | "list" | "mergePatch">,
+  { metadata, spec, status }: ReplicationJob,
+  clock: Clock,
+): Promise<string[]> {
+  const { namespace = "", name } = metadata;
+  if (status?.lastSyncTime === undefined)
+    throw new QuorateError("DataMissing", `${name} has no copy on its target yet; wait for its next run`);
+  const guest = await client.get(GUESTS, { namespace, name: spec.guestName });
+  const volumes = (guest?.spec.volumes ?? []).filter(({ replicate }) => replicate !== false);
+  const annotate = (value: string | null) =>
+    client.mergePatch(
+      REPLICATION_JOBS,
+      { namespace, name },
+      { metadata: { annotations: { [INSPECT_ANNOTATION]: value } } },
+      { fieldManager: "kubectl-quorate" },
+    );
+  const time = rfc3339(clock.wallMs());
+  const isShown = ({ status: of }: RecoveryPoint) =>
+    of?.cause === "Inspected" && of.guestName === spec.guestName && of.keptTime === time;
+  await annotate(time);
+  let points: RecoveryPoint[] = [];
+  for (const end = clock.elapsedMs() + SHOWN_WITHIN_MS; points.length < volumes.length && clock.elapsedMs() < end; ) {
+    await clock.sleep(LOOK_EVERY_MS);
+    points = (await client.list(RECOVERY_POINTS, { namespace })).items.filter(isShown);
+  }
+  await annotate(null);
+  if (points.length > 0) return points.map((point) => point.metadata.name);
+  throw new QuorateError(
+    "NodeNotReady",
+    `${status.targetNodeName} did not show the copy of ${name}; see the log of its agent, and compare its clock with yours`,
+  );
 }
 
 /** Waits for nobody, so it also works while the node is away. */

@@ -5,6 +5,7 @@ import { readCluster } from "./cluster-view.ts";
 import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "./command-line.ts";
 import { type Connection, objectName } from "./connection.ts";
 import { printerOn } from "./printer.ts";
+import { ask, pointsOfCopy } from "./recovery-points.ts";
 import { followJob, getJob, runJob } from "./replication-runs.ts";
 import { jobReports, logReport } from "./reports.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
@@ -37,6 +38,11 @@ export function addReplication(top: Command): void {
     .option("-f, --follow", "print the log of each until it ended; exit code 1 when one failed", false)
     .action(withConnection(run));
   replication
+    .command("inspect")
+    .description("open a clone of a job's copy read-only on its target, and say where")
+    .argument("<job>", "name of the ReplicationJob", objectName)
+    .action(withConnection(inspect));
+  replication
     .command("log")
     .description("the log of a job's last run")
     .argument("<job>", "name of the ReplicationJob", objectName)
@@ -55,6 +61,15 @@ export function addReplication(top: Command): void {
         else if (!options.all) show(options, logReport(found), () => showLog(found));
       }),
     );
+}
+
+async function inspect({ client, namespace }: Connection, job: string): Promise<void> {
+  for (const name of await pointsOfCopy(client, await getJob(client, namespace, job), clock)) {
+    const { spec, status } = (await ask({ client, namespace, name, clock }, { state: "Inspected" })) ?? {};
+    print(
+      `volume ${status?.volumeName} is ${status?.path} on ${spec?.location.node}\n  when you are done: kubectl quorate recovery-points discard ${name} -n ${namespace}\n`,
+    );
+  }
 }
 
 async function run(

@@ -5,6 +5,8 @@ import { table } from "./table.ts";
 
 const WHY: Readonly<Record<RecoveryPointCause, string>> = {
   NodeLost: "written before its node was lost",
+  CopyChanged: "somebody changed the copy",
+  Inspected: "made to look at the copy",
   NewerCopy: "newer than the copy that was used",
   Replaced: "the disk before a promotion",
 };

@@ -2,10 +2,9 @@ import { GUESTS, HA_RESOURCES, nodeOfDisk } from "../../crds/index.ts";
 import { QuorateError } from "../../errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner } from "../owner/index.ts";
-import { replaceDiskFile } from "../storage/index.ts";
 import type { Point } from "./point.ts";
 
-export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock"> {
+export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
   readonly owner: Pick<GuestOwner, "whileStopped">;
 }
 
@@ -15,7 +14,7 @@ export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace
  * @throws QuorateError NotPromoted, with what to do first
  */
 export async function promote({ storage, branch, guest: known }: Point, parts: PromoteParts): Promise<void> {
-  const { node, namespace, host, client, clock, owner } = parts;
+  const { node, namespace, client, clock, owner } = parts;
   const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
@@ -34,8 +33,7 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
     if (resource?.spec.state === "Started")
       throw refused(`HA is to keep ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`);
     const source = await storage.branches.open(branch.name);
-    const disk = await storage.activate(branch.volume, uid);
-    await storage.branches.keep(branch.volume, clock.wallMs());
-    await replaceDiskFile(host, disk.path, source.path);
+    await storage.activate(branch.volume, uid);
+    await storage.branches.replace(branch.volume, source.path, clock.wallMs());
   });
 }

@@ -89,7 +89,14 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
       ...{ node: "n1", namespace, clock, host: machine.host, log: pino({ level: "warn" }), news: () => "" },
       client: await agentClient(controlPlane, namespace, "n1"),
       events: { event: (happening) => void told.push(happening.reason) },
-      caches: { cluster: () => cluster, self: () => self, guests: () => guests, continues: () => true, readable: true },
+      caches: {
+        cluster: () => cluster,
+        self: () => self,
+        guests: () => guests,
+        jobs: () => [],
+        continues: () => true,
+        readable: true,
+      },
       storages: { of: () => storage },
       owner: { whileStopped: (_, work) => (runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work()) },
     });
@@ -103,7 +110,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   it("a kept branch gets an object, which says on demand what was written", async () => {
     await storage.replication?.snapshot([root], "quorate-100-2-20261120T000000Z", "100-2");
     await write("old");
-    await storage.branches?.keep(root, now.wallMs);
+    await storage.branches?.replace(root, disk, now.wallMs);
     await write("new");
     await until("the object", () => pass(0).then(async () => (await all()).length > 0));
     const { metadata, status } = await first();

@@ -20,10 +20,12 @@ import {
 } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
 import type { NodeCaches } from "../caches.ts";
+import type { Host } from "../host/index.ts";
 import { LookAgain } from "../look-again.ts";
 import type { Storages } from "../storage/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
+import { inspections, showCopies } from "./inspection.ts";
 import {
   type End,
   exemption,
@@ -40,9 +42,10 @@ import {
 import { type PromoteParts, promote } from "./promote.ts";
 
 export interface RecoveryPointsOptions extends PromoteParts {
+  readonly host: Host;
   readonly log: Logger;
   readonly events: Pick<EventRecorder, "event">;
-  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "readable" | "self">;
+  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
   readonly storages: Pick<Storages, "of">;
   /** Anything that is different when a branch may have been made. */
   readonly news: () => unknown;
@@ -89,20 +92,22 @@ export class RecoveryPoints {
 
   /** Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every ten minutes. */
   async look(signal: AbortSignal): Promise<void> {
-    const { caches, storages, clock, log, news } = this.#options;
+    const { caches, storages, clock, log, news, node } = this.#options;
     this.#watched.start().catch(() => undefined);
     const [spec, self] = [caches.cluster()?.spec, caches.self()];
     if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
     const wishes = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
-    const what = JSON.stringify([wishes, spec.storages, spec.recoveryPoints, news()]);
+    const asked = inspections(caches.jobs(), node, clock.wallMs());
+    const what = JSON.stringify([wishes, asked, spec.storages, spec.recoveryPoints, news()]);
     if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
     this.#again.foundSo(what);
     this.#retryAt = Number.POSITIVE_INFINITY;
     for (const { name } of spec.storages ?? []) {
       try {
         const storage = storages.of(name);
-        if (storage?.branches !== undefined)
-          await this.#lookAt(storage as KeepingStorage, self, spec.recoveryPoints, signal);
+        if (storage?.branches === undefined) continue;
+        for (const inspection of asked) await showCopies(storage as KeepingStorage, inspection);
+        await this.#lookAt(storage as KeepingStorage, self, spec.recoveryPoints, signal);
       } catch (error) {
         const { reason, message } = classify(error);
         log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);

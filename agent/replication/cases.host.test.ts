@@ -3,11 +3,23 @@ import { after, before, beforeEach, test } from "node:test";
 import { type Clock, systemClock } from "../../clock.ts";
 import type { Host } from "../host/index.ts";
 import { type GuestVolume, snapshotName } from "../storage/index.ts";
-import { zfsFuseMissing } from "../storage/testing/index.ts";
+import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
+import type { ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
-import { checksum, scribble, shell, snapshots, TwoNodes, volumeRef } from "./testing/index.ts";
+import {
+  checksum,
+  diskOf,
+  failed,
+  keptOn,
+  scribble,
+  shell,
+  snapshots,
+  succeeded,
+  TwoNodes,
+  volumeRef,
+} from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = anyStorage;
 const MIB = 1024 * 1024;
 
 let lab: TwoNodes;
@@ -36,6 +48,11 @@ const run = (volume = root, clock: Clock = systemClock) =>
     { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [volume] },
     { ...lab.parts(lab.n1, lab.n2), clock },
   );
+const runWith = (settings: NonNullable<ReplicationRequest["settings"]>, more: Partial<ReplicationRequest> = {}) =>
+  replicate(
+    { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], settings, ...more },
+    lab.parts(lab.n1, lab.n2),
+  );
 const reasonOf = (result: Awaited<ReturnType<typeof run>>) =>
   result.outcome === "Failed" ? result.reason : result.outcome;
 
@@ -57,54 +74,143 @@ test("the source's clock steps back by a day: order is that of creation, and the
   }
 });
 
-test("a snapshot of the same name and another GUID on the target is no base, and nothing there is touched", {
-  skip,
-}, async () => {
-  const name = snapshotName(`${vmid}-0`, Date.UTC(2026, 10, 21), new Set());
-  await lab.n2.storage.ensureVolume(root, { sizeBytes: 4 * MIB });
-  for (const node of [lab.n1, lab.n2]) await node.zfs.zfs("snapshot", `${dataset()}@${name}`);
-  const before = await checksum(lab.n2, root);
-  const result = await run();
-  assert.equal(reasonOf(result), "NoCommonBase");
-  assert.equal(await checksum(lab.n2, root), before);
-  assert.deepEqual(await snapshots(lab.n2, root), [name]);
+test(
+  "a snapshot of the same name and another GUID on the target is no base, and nothing there is touched",
+  anyStorage,
+  async () => {
+    const name = snapshotName(`${vmid}-0`, Date.UTC(2026, 10, 21), new Set());
+    await lab.n2.storage.ensureVolume(root, { sizeBytes: 4 * MIB });
+    for (const node of [lab.n1, lab.n2]) await node.storage.replication?.snapshot([root], name, `${vmid}-0`);
+    const before = await checksum(lab.n2, root);
+    const result = await run();
+    assert.equal(reasonOf(result), "NoCommonBase");
+    assert.equal(await checksum(lab.n2, root), before);
+    assert.deepEqual(await snapshots(lab.n2, root), [name]);
+
+    const forcedOn = (setAsideOnNodeName: string) => runWith({ setAsideOnNodeName });
+    failed(await forcedOn("n3"), "NoCommonBase");
+    assert.match(succeeded(await forcedOn("n2")).log.join(), /NoCommonBase; what n2 had is kept/);
+    assert.equal(succeeded(await forcedOn("n2")).volumes[0]?.kind, "incremental");
+    assert.deepEqual(
+      (await keptOn(lab.n2, vmid)).map((branch) => branch.checksum),
+      [before],
+    );
+    assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+  },
+);
+
+test("a first copy takes the snapshots that there are along, or is refused, by the job's setting", anyZfs, async () => {
+  for (const name of ["0", "mine"]) await lab.n1.machine.zfs("snapshot", `${dataset()}@${name}`);
+  failed(await runWith({ existingSnapshots: "Refuse" }), "ExistingSnapshots");
+  succeeded(await runWith({ existingSnapshots: "Send" }));
+  await lab.n1.machine.zfs("snapshot", `${dataset()}@later`);
+  const { snapshot } = succeeded(await runWith({ existingSnapshots: "Send" }));
+  const [copy] = await lab.n2.storage.inspect([root]);
+  assert.deepEqual(
+    copy?.versions.map(({ name, holds }) => `${name} ${holds}`),
+    ["0 0", "mine 0", `${snapshot} 1`],
+  );
 });
 
-test("a source that was broken into cannot have its copy mounted somewhere, with all of it or with a difference", {
-  skip,
+test(
+  "an empty snapshot that a tool makes of the copy stops nothing: it is named, and removed only by the job's setting",
+  anyZfs,
+  async () => {
+    succeeded(await run());
+    assert.equal(await shell(lab.n2, `zfs get -H -o value com.sun:auto-snapshot ${dataset()}`), "false");
+    await lab.n2.machine.zfs("snapshot", `${dataset()}@hourly`);
+    assert.match(succeeded(await run()).log.join(), /somebody else made hourly on n2/);
+    await lab.n2.machine.zfs("snapshot", `${dataset()}@daily`);
+    const { snapshot } = succeeded(await runWith({ emptySnapshotsOfOthers: "Remove" }));
+    assert.deepEqual(await snapshots(lab.n2, root), ["hourly", ...(underTest.isKernelZfs ? [] : ["daily"]), snapshot]);
+    assert.deepEqual(await keptOn(lab.n2, vmid), []);
+  },
+);
+
+for (const made of [[], ["mine", "empty"]])
+  test(
+    `what somebody wrote to the copy (${made.length} snapshots) is kept as a branch, and the run sends the difference`,
+    anyZfs,
+    async () => {
+      succeeded(await run());
+      const open =
+        underTest.name === "zvol"
+          ? `zfs set volmode=dev ${dataset()}; udevadm wait ${diskOf(root)}`
+          : `zfs mount ${dataset()}`;
+      await shell(lab.n2, `zfs set readonly=off ${dataset()}; ${open}`);
+      await scribble(lab.n2, root, { mib: 1, at: 2 });
+      for (const name of made) await lab.n2.machine.zfs("snapshot", `${dataset()}@${name}`);
+      const written = await checksum(lab.n2, root);
+      assert.ok(succeeded(await runWith({ emptySnapshotsOfOthers: "Remove" })).bytes < MIB / 2);
+      const [branch] = await keptOn(lab.n2, vmid);
+      assert.deepEqual([branch?.checksum, branch?.cause], [written, "CopyChanged"]);
+      for (const name of made) await lab.n2.machine.zfs("list", `tank/guests/${branch?.name}@${name}`);
+      assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+    },
+  );
+
+test("the hold of a job that is gone keeps no snapshot; that of another job does", {
+  skip: skip || (underTest.name === "zfs-fuse" && "ZFS in user space does not tell holds: make test-long"),
 }, async () => {
-  assert.equal(reasonOf(await run()), "Succeeded");
-  const parts = lab.parts(lab.n1, lab.n2);
-  // What its agent would be asked to send is sent with its properties, or with what is below it.
-  const forging = (flag: "-p" | "-R") => ({
-    ...parts,
-    host: Object.assign(Object.create(parts.host), {
-      spawn: (...[command, args, options]: Parameters<Host["spawn"]>) => {
-        const [send = "", ...rest] = args;
-        return parts.host.spawn(command, [send, flag, ...rest], options);
-      },
-    }),
-  });
-  const forged = volumeRef("forged", vmid);
-  await lab.n1.storage.ensureVolume(forged, { sizeBytes: 4 * MIB });
-  for (const volume of [root, forged]) {
-    await lab.n1.zfs.zfs("unmount", `tank/guests/vm-${vmid}-${volume.volume}`);
-    await lab.n1.zfs.zfs("set", "mountpoint=/run/forged", `tank/guests/vm-${vmid}-${volume.volume}`);
+  const { snapshot } = succeeded(await run());
+  await lab.n1.storage.replication?.hold(root, `${vmid}-7`, [snapshot]);
+  for (const other of [`${vmid}-7`, `${vmid}-8`]) {
+    for (let i = 0; i < 2; i++) succeeded(await runWith({}, { jobs: [`${vmid}-0`, other] }));
+    assert.equal((await snapshots(lab.n1, root)).includes(snapshot), other === `${vmid}-7`);
   }
-  const before = await snapshots(lab.n2, root);
-  for (const flag of ["-p", "-R"] as const)
-    for (const volume of [root, forged]) {
-      const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [volume] };
-      assert.equal(reasonOf(await replicate(request, forging(flag))), "StreamRefused", `${flag} ${volume.volume}`);
-    }
-  assert.deepEqual(await snapshots(lab.n2, root), before);
-  assert.deepEqual((await lab.n2.storage.inspect([forged]))[0]?.exists, false);
-  assert.equal(await shell(lab.n2, "grep -c forged /proc/mounts || true"), "0");
 });
 
-test("properties of the source stay there; the copy inherits from where it lies", { skip }, async () => {
-  await lab.n1.zfs.zfs("set", "compression=on", dataset());
-  await lab.n1.zfs.zfs("set", "org.example:mine=yes", dataset());
+test("a rate limit holds within 5 % over ten seconds, and changes no data", {
+  skip: skip || (process.env.QUORATE_LONG !== "1" && "takes long: make test-long"),
+}, async () => {
+  await scribble(lab.n1, root, { mib: 4 });
+  const rates: number[] = [];
+  const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], bytesPerSecond: 250_000 };
+  succeeded(
+    await replicate(request, { ...lab.parts(lab.n1, lab.n2), onProgress: (now) => rates.push(now.bytesPerSecond) }),
+  );
+  const mean = rates.slice(1, 6).reduce((sum, rate) => sum + rate / 5, 0);
+  assert.ok(Math.abs(mean / request.bytesPerSecond - 1) < 0.05, String(rates));
+  assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+});
+
+test(
+  "a source that was broken into cannot have its copy mounted somewhere, with all of it or with a difference",
+  zfsFiles,
+  async () => {
+    assert.equal(reasonOf(await run()), "Succeeded");
+    const parts = lab.parts(lab.n1, lab.n2);
+    // What its agent would be asked to send is sent with its properties, or with what is below it.
+    const forging = (flag: "-p" | "-R") => ({
+      ...parts,
+      host: Object.assign(Object.create(parts.host), {
+        spawn: (...[command, args, options]: Parameters<Host["spawn"]>) => {
+          const [send = "", ...rest] = args;
+          return parts.host.spawn(command, [send, flag, ...rest], options);
+        },
+      }),
+    });
+    const forged = volumeRef("forged", vmid);
+    await lab.n1.storage.ensureVolume(forged, { sizeBytes: 4 * MIB });
+    for (const volume of [root, forged]) {
+      await lab.n1.machine.zfs("unmount", `tank/guests/vm-${vmid}-${volume.volume}`);
+      await lab.n1.machine.zfs("set", "mountpoint=/run/forged", `tank/guests/vm-${vmid}-${volume.volume}`);
+    }
+    const before = await snapshots(lab.n2, root);
+    for (const flag of ["-p", "-R"] as const)
+      for (const volume of [root, forged]) {
+        const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [volume] };
+        assert.equal(reasonOf(await replicate(request, forging(flag))), "StreamRefused", `${flag} ${volume.volume}`);
+      }
+    assert.deepEqual(await snapshots(lab.n2, root), before);
+    assert.deepEqual((await lab.n2.storage.inspect([forged]))[0]?.exists, false);
+    assert.equal(await shell(lab.n2, "grep -c forged /proc/mounts || true"), "0");
+  },
+);
+
+test("properties of the source stay there; the copy inherits from where it lies", anyZfs, async () => {
+  await lab.n1.machine.zfs("set", "compression=on", dataset());
+  await lab.n1.machine.zfs("set", "org.example:mine=yes", dataset());
   assert.equal(reasonOf(await run()), "Succeeded");
   const [compression, mine] = (
     await shell(lab.n2, `zfs get -H -o value,source compression,org.example:mine ${dataset()}`)
@@ -121,9 +227,7 @@ test("a volume with the longest name that there can be is sent like any other", 
   assert.equal(await checksum(lab.n2, long), await checksum(lab.n1, long));
 });
 
-test("a run costs the same number of commands, however many snapshots of others the volume has", {
-  skip,
-}, async () => {
+test("a run costs the same number of commands, however many snapshots of others the volume has", anyZfs, async () => {
   assert.equal(reasonOf(await run()), "Succeeded");
   const before = await commands();
   await shell(lab.n1, `i=0; while [ $i -lt 100 ]; do zfs snapshot ${dataset()}@auto-$i; i=$((i+1)); done`);
@@ -133,7 +237,7 @@ test("a run costs the same number of commands, however many snapshots of others 
 /** How many commands a run takes on the source. */
 async function commands(): Promise<number> {
   let count = 0;
-  const { host } = lab.n1.zfs;
+  const { host } = lab.n1.machine;
   const original = host.run;
   host.run = (...args) => {
     count += 1;

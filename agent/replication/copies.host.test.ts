@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { QuorateError } from "../../errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
-import { until, zfsFuseMissing } from "../storage/testing/index.ts";
+import { until } from "../storage/testing/index.ts";
+import { anyStorage, anyZfs, zfsFiles } from "../storage/testing/under-test.ts";
 import type { ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
-import { checksum, scribble, shell, snapshots, TestNodes, volumeRef } from "./testing/index.ts";
+import { checksum, keptOn, scribble, shell, snapshots, succeeded, TestNodes, volumeRef } from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = anyStorage;
 const MIB = 1024 * 1024;
 const POOL_BYTES = 256 * MIB;
 
@@ -62,29 +63,44 @@ async function run(
 }
 
 const kindOf = (result: Extract<ReplicationResult, { outcome: "Succeeded" }>) => result.volumes.map(({ kind }) => kind);
-const kept = async (node: string) =>
-  (await shell(lab.node(node), `zfs list -H -o name -t filesystem | grep kept-vm-${vmid}- || true`))
-    .split("\n")
-    .filter(Boolean);
+const kept = (node: string) => keptOn(lab.node(node), vmid);
+const destroyKept = (node: string, { name }: { name: string }) => lab.node(node).storage.branches?.destroy(name);
+const setAside = (node: string) => lab.node(node).storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
 
-/** Userland ZFS hears of the last close of a file some moments later. */
-function unmount(name: string, dataset: string): Promise<unknown> {
-  return until(`${name} to unmount ${dataset}`, () =>
-    lab
-      .node(name)
-      .zfs.zfs("unmount", dataset)
-      .then(
-        () => true,
-        () => false,
-      ),
+for (const [slow, fast] of [
+  ["n2", "n3"],
+  ["n3", "n2"],
+] as const)
+  test(
+    `two jobs at once, the one to ${slow} slow: the other runs meanwhile, and both copies keep a common base`,
+    anyStorage,
+    async () => {
+      const numberOf = { n2: 0, n3: 1 };
+      for (const to of ["n2", "n3"] as const) await run(numberOf[to], "n1", to);
+      const parts = lab.parts(lab.node("n1"), lab.node(slow));
+      const [begun, mayGoOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const receive = parts.target.receive.bind(parts.target);
+      parts.target.receive = (stream) => {
+        begun.resolve();
+        return mayGoOn.promise.then(() => receive(stream));
+      };
+      const request = {
+        job: `${vmid}-${numberOf[slow]}`,
+        source: "n1",
+        target: slow,
+        volumes: [root],
+        nodes,
+        jobs: [`${vmid}-0`, `${vmid}-1`],
+      };
+      const slowRun = replicate(request, parts);
+      await begun.promise;
+      for (let i = 0; i < 2; i++) await run(numberOf[fast], "n1", fast);
+      mayGoOn.resolve();
+      succeeded(await slowRun);
+      await lab.node(slow).storage.activate(root, root.guest);
+      assert.deepEqual(kindOf(await run(numberOf[fast], slow, fast)), ["incremental"]);
+    },
   );
-}
-
-/** As the guide says; it is mounted. */
-async function destroyKept(name: string, branch: string): Promise<void> {
-  await unmount(name, branch);
-  await lab.node(name).zfs.zfs("destroy", "-r", branch);
-}
 
 describe("the guest is recovered on n2 after n1 died", { skip }, () => {
   for (const [last, runs] of Object.entries({
@@ -103,14 +119,11 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
       assert.deepEqual(kindOf(first), ["incremental"]);
       assert.ok(first.bytes < 3 * MIB, `${first.bytes} bytes`);
 
-      const n3 = lab.node("n3").zfs;
       const branches = await kept("n3");
       assert.equal(branches.length, ahead ? 1 : 0, "what n3 had beyond n2 is kept");
       for (const branch of branches) {
-        await n3.zfs("mount", branch);
-        const sum = await shell(lab.node("n3"), `sha256sum /run/pool/guests/${branch.split("/").at(-1)}/disk.raw`);
-        assert.equal(sum.split(" ")[0], before);
-        assert.match(first.log.join("\n"), /that data is kept there as tank\/guests\/kept-vm-/);
+        assert.equal(branch.checksum, before);
+        assert.match(first.log.join("\n"), /that data is kept there as \S*guests\/kept-vm-/);
       }
       assert.deepEqual(kindOf(await run(1, "n2", "n3")), ["incremental"], "and so the next one");
       // Consent: the administrator destroys it, and nothing of ours is in the way.
@@ -142,9 +155,7 @@ test("a lost node is back with what the guest wrote last: that is kept there, an
     assert.deepEqual(kindOf(first), ["incremental"]);
     assert.ok(first.bytes < 3 * MIB, `${first.bytes} bytes`);
     const branch = (await kept(from)).at(-1) ?? assert.fail("nothing was kept");
-    await lost.zfs.zfs("mount", branch);
-    const sum = await shell(lost, `sha256sum /run/pool/guests/${branch.split("/").at(-1)}/disk.raw`);
-    assert.equal(sum.split(" ")[0], written, "what it wrote last");
+    assert.equal(branch.checksum, written, "what it wrote last");
     await destroyKept(from, branch);
     assert.deepEqual(kindOf(await run(0, to, from)), ["incremental"], "and so the next one");
     [from, to] = [to, from];
@@ -181,19 +192,17 @@ test("two failovers, the second to older data that knows nothing of the first: t
   assert.deepEqual(kindOf(await run(2, "n3", "n4")), ["incremental"]);
   await lab.node("n2").storage.activate(root, root.guest);
   // An administrator sets aside what n3 had written.
-  const dataset = `tank/guests/vm-${vmid}-root`;
-  await unmount("n3", dataset);
-  await lab.node("n3").zfs.zfs("rename", dataset, `tank/guests/aside-${vmid}`);
+  await setAside("n3");
   assert.deepEqual(kindOf(await run(0, "n2", "n3")), ["full"]);
   await run(0, "n2", "n3");
   await lab.node("n3").storage.activate(root, root.guest);
   assert.deepEqual(kindOf(await run(2, "n3", "n4")), ["incremental"]);
 });
 
-test("a user's snapshots are not sent, and a snapshot that was a base once is let go", { skip }, async () => {
-  await lab.node("n1").zfs.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine`);
+test("a user's snapshots are not sent, and a snapshot that was a base once is let go", anyZfs, async () => {
+  await lab.node("n1").machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine`);
   await run(0, "n1", "n2");
-  await lab.node("n1").zfs.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine-too`);
+  await lab.node("n1").machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine-too`);
   await run(1, "n1", "n3");
   await run(0, "n1", "n2");
   await run(1, "n1", "n3");
@@ -223,7 +232,7 @@ test("the hold on another job's snapshot goes, also that of a run that failed", 
   const failed = await replicate(request, { ...parts, target });
   assert.equal(failed.outcome === "Failed" && failed.reason, "ConnectionLost");
   assert.deepEqual([...atSend, await holds()], [2, 2], "its maker's, and that of the run that goes on from it");
-  await n2.zfs.zfs("rename", `tank/guests/vm-${vmid}-root`, `tank/guests/aside-${vmid}`);
+  await setAside("n2");
   assert.deepEqual(kindOf(await run(1, "n1", "n2")), ["full"]);
   assert.equal(await holds(), 1);
 });
@@ -239,47 +248,55 @@ describe("a copy that went on is taken back", { skip }, () => {
     return { name: first.snapshot, id: first.volumes[0]?.id ?? "" };
   };
 
-  test("broken off before the history changed hands: the next run sends all of it, the branch is there", async () => {
-    const older = await twoSnapshots();
-    await lab
-      .node("n3")
-      .zfs.zfs(
+  test(
+    "broken off before the history changed hands: the next run sends all of it, the branch is there",
+    zfsFiles,
+    async () => {
+      const older = await twoSnapshots();
+      await lab
+        .node("n3")
+        .machine.zfs(
+          "clone",
+          "-o",
+          "canmount=noauto",
+          `${dataset()}@${older.name}`,
+          `tank/guests/.quorate-recv/vm-${vmid}-root`,
+        );
+      await lab.node("n3").storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
+      assert.deepEqual(kindOf(await run(1, "n1", "n3")), ["full"]);
+      const branches = await kept("n3");
+      assert.equal(branches.length, 1);
+      for (const branch of branches) await destroyKept("n3", branch);
+    },
+  );
+
+  test(
+    "broken off after that: the next run finds the copy under its name again and goes on from it",
+    zfsFiles,
+    async () => {
+      const older = await twoSnapshots();
+      const n3 = lab.node("n3");
+      const staged = `tank/guests/.quorate-recv/vm-${vmid}-root`;
+      await n3.machine.zfs(
         "clone",
         "-o",
         "canmount=noauto",
+        "-o",
+        "readonly=on",
+        "-o",
+        `dev.quorate:replica=${job()}`,
         `${dataset()}@${older.name}`,
-        `tank/guests/.quorate-recv/vm-${vmid}-root`,
+        staged,
       );
-    await lab.node("n3").storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
-    assert.deepEqual(kindOf(await run(1, "n1", "n3")), ["full"]);
-    const branches = await kept("n3");
-    assert.equal(branches.length, 1);
-    await lab.node("n3").zfs.zfs("destroy", "-r", branches[0] ?? "");
-  });
-
-  test("broken off after that: the next run finds the copy under its name again and goes on from it", async () => {
-    const older = await twoSnapshots();
-    const n3 = lab.node("n3");
-    const staged = `tank/guests/.quorate-recv/vm-${vmid}-root`;
-    await n3.zfs.zfs(
-      "clone",
-      "-o",
-      "canmount=noauto",
-      "-o",
-      "readonly=on",
-      "-o",
-      `dev.quorate:replica=${job()}`,
-      `${dataset()}@${older.name}`,
-      staged,
-    );
-    await n3.storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
-    await n3.zfs.zfs("promote", staged);
-    const request = { job: job(), source: "n1", target: "n3", volumes: [root] };
-    const refused = await replicate(request, lab.parts(lab.node("n1"), n3));
-    assert.equal(refused.outcome === "Failed" && refused.reason, "Locked");
-    assert.deepEqual(kindOf(await run(1, "n1", "n3")), ["incremental"]);
-    assert.equal((await kept("n3")).length, 1);
-  });
+      await n3.storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
+      await n3.machine.zfs("promote", staged);
+      const request = { job: job(), source: "n1", target: "n3", volumes: [root] };
+      const refused = await replicate(request, lab.parts(lab.node("n1"), n3));
+      assert.equal(refused.outcome === "Failed" && refused.reason, "Locked");
+      assert.deepEqual(kindOf(await run(1, "n1", "n3")), ["incremental"]);
+      assert.equal((await kept("n3")).length, 1);
+    },
+  );
 
   test("what is nobody's copy is not", async () => {
     const older = await twoSnapshots();
@@ -293,15 +310,12 @@ describe("a copy that went on is taken back", { skip }, () => {
     const older = await twoSnapshots();
     const n3 = lab.node("n3");
     const before = await checksum(n3, root);
-    const branch = await n3.storage.replication?.branchOff(root, job(), older, Date.UTC(2026, 10, 21));
+    await n3.storage.replication?.branchOff(root, job(), older, Date.UTC(2026, 10, 21));
     assert.deepEqual(await snapshots(n3, root), [older.name]);
     await n3.storage.replication?.remove(root, job());
     assert.deepEqual((await n3.storage.inspect([root]))[0]?.exists, false);
-    await n3.zfs.zfs("mount", branch ?? "");
-    assert.match(
-      await shell(n3, `sha256sum /run/pool/guests/${branch?.split("/").at(-1)}/disk.raw`),
-      new RegExp(before),
-    );
-    await destroyKept("n3", branch ?? "");
+    const [branch = assert.fail("none")] = await kept("n3");
+    assert.equal(branch.checksum, before);
+    await destroyKept("n3", branch);
   });
 });

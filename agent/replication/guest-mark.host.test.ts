@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { zfsFuseMissing } from "../storage/testing/index.ts";
+import { zfsFiles } from "../storage/testing/under-test.ts";
 import { replicate } from "./run.ts";
 import { scribble, TwoNodes, volumeRef } from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = zfsFiles;
 const MIB = 1024 * 1024;
 const root = volumeRef("root", 600);
 let lab: TwoNodes;
@@ -34,7 +34,7 @@ test("a copy says of which Guest object it is, whole or brought up to date, and 
 }, async () => {
   const first = await run();
   // As of an earlier version.
-  await lab.n2.zfs.zfs("inherit", "dev.quorate:guest", "tank/guests/vm-600-root");
+  await lab.n2.machine.zfs("inherit", "dev.quorate:guest", "tank/guests/vm-600-root");
   assert.equal((await onTarget())?.guest, undefined);
   await run();
   assert.equal((await onTarget())?.guest, "u600");
@@ -60,24 +60,24 @@ test("a copy that lost its name while it was taken back gets it again, wherever 
     const base = await run();
     const newer = await run();
     const marks = ["-o", "canmount=noauto", "-o", "readonly=on", "-o", "dev.quorate:replica=600-0"];
-    await lab.n2.zfs.zfs("clone", ...marks, `${dataset}@${base.name}`, staged);
+    await lab.n2.machine.zfs("clone", ...marks, `${dataset}@${base.name}`, staged);
     assert.equal(await storage?.finishBranch(root), false, "it has its name");
     await storage?.setAside(root, Date.UTC(2026, 10, promoted ? 22 : 23));
-    if (promoted) await lab.n2.zfs.zfs("promote", staged);
+    if (promoted) await lab.n2.machine.zfs("promote", staged);
     assert.equal(await storage?.finishBranch(root), true);
     assert.equal(await storage?.finishBranch(root), false);
     const state = await onTarget();
     assert.equal(state?.versions.at(-1)?.id, base.id);
     assert.equal(state?.replicaOf, "600-0");
     // The other side of the branch is there as well.
-    const kept = await lab.n2.zfs.zfs("list", "-H", "-t", "snapshot", "-o", "name");
+    const kept = await lab.n2.machine.zfs("list", "-H", "-t", "snapshot", "-o", "name");
     assert.match(kept, new RegExp(`kept-vm-600-root-[^@]*@${newer.name}`));
-    await lab.n2.zfs.zfs("rename", dataset, `${dataset}-aside-${promoted}`);
+    await lab.n2.machine.zfs("rename", dataset, `${dataset}-aside-${promoted}`);
   }
 });
 
 test("a receive that was broken off is no copy that lost its name", { skip }, async () => {
-  await lab.n2.zfs.zfs("create", "tank/guests/.quorate-recv/vm-600-root");
+  await lab.n2.machine.zfs("create", "tank/guests/.quorate-recv/vm-600-root");
   assert.equal(await lab.n2.storage.replication?.finishBranch(root), false);
   assert.equal((await onTarget())?.exists, false);
 });

@@ -106,9 +106,12 @@ class World {
     if (!goesOn()) return false;
     let base = plan.kind === "incremental" ? plan.base : undefined;
     const sent = [...plan.via, made];
-    if (base === undefined) mark(source, target.name, sent[0]?.id);
+    const had = source.versions.filter(
+      ({ order, newestOn }) => order <= (base?.order ?? -1) && newestOn?.includes(target.name),
+    );
+    mark(source, target.name, made.id);
+    for (const one of [...had, ...sent.slice(0, 1)]) mark(source, target.name, one.id, true);
     for (const one of sent) {
-      if (one === made) mark(source, target.name, made.id, true);
       if (base === undefined) assert.ok(!target.exists);
       else assert.equal(target.versions.at(-1)?.id, base.id, "ZFS: does not match incremental source");
       Object.assign(target, { exists: true, replicaOf: job, modified: false });

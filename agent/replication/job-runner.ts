@@ -235,7 +235,10 @@ export class JobRunner {
     // If two jobs have the same id, the owner of the copies is unknown.
     if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
     const { jobs, ...surroundings } = this.#surroundings(guest);
-    const ofJob = job === undefined ? {} : { retention: retentionOf(job), ...(jobs === undefined ? {} : { jobs }) };
+    const ofJob =
+      job === undefined
+        ? {}
+        : { retention: retentionOf(job), settings: job.spec, ...(jobs === undefined ? {} : { jobs }) };
     const result = await replicate(
       { ...request, ...surroundings, ...ofJob },
       { ...parts, record: async () => undefined, clock: this.#options.clock },
@@ -324,6 +327,7 @@ export class JobRunner {
         volumes: this.#options.volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === this.#options.node),
         ...(job.spec.bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(job.spec.bandwidth) }),
         retention: retentionOf(job),
+        settings: job.spec,
         ...this.#surroundings(guest),
       };
       result = await replicate(

@@ -4,12 +4,13 @@ import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { QuorateError } from "../../errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
-import { until, zfsFuseMissing } from "../storage/testing/index.ts";
+import { until } from "../storage/testing/index.ts";
+import { anyStorage, anyZfs } from "../storage/testing/under-test.ts";
 import type { ReplicationParts } from "./request.ts";
 import { replicate } from "./run.ts";
-import { checksum, scribble, shell, snapshots, TwoNodes, volumeRef } from "./testing/index.ts";
+import { checksum, scribble, shell, snapshots, type TestNode, TwoNodes, volumeRef } from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = anyStorage;
 const MIB = 1024 * 1024;
 const job = "100-0";
 const [root, data] = [volumeRef("root"), volumeRef("data")];
@@ -21,10 +22,10 @@ before(async () => {
   if (skip) return;
   lab = await TwoNodes.start();
   for (const volume of volumes) {
-    await lab.n1.storage.ensureVolume(volume, { sizeBytes: 2 * MIB });
+    await lab.n1.storage.ensureVolume(volume, { sizeBytes: (volume === root ? 8 : 2) * MIB });
     await scribble(lab.n1, volume, { mib: 1 });
   }
-  await lab.n1.zfs.zfs("snapshot", "tank/guests/vm-100-root@mine");
+  if (!anyZfs.skip) await lab.n1.machine.zfs("snapshot", "tank/guests/vm-100-root@mine");
 });
 
 after(async () => {
@@ -98,7 +99,7 @@ async function nextRunIsRight(context: string): Promise<void> {
       await checksum(lab.n1, volume),
       `${context}: ${volume.volume} differs`,
     );
-    const mine = volume === root ? ["mine"] : [];
+    const mine = volume === root && !anyZfs.skip ? ["mine"] : [];
     assert.deepEqual(await snapshots(lab.n1, volume), [...mine, next.snapshot], context);
     assert.deepEqual(await snapshots(lab.n2, volume), [next.snapshot], context);
   }
@@ -136,20 +137,23 @@ for (const history of ["the first run", "a later run"] as const) {
 test("the process of the agent is killed in the middle of the stream: nothing remains of it, the next run is right", {
   skip,
 }, async () => {
-  for (const volume of volumes) await scribble(lab.n1, volume, { mib: 1 });
+  // More than all buffers on the way hold.
+  await scribble(lab.n1, root, { mib: 8 });
   const script = fileURLToPath(new URL("testing/run-in-process.ts", import.meta.url));
   const child = spawn(process.execPath, [script], { stdio: ["pipe", "inherit", "inherit"] });
   child.stdin.end(
     JSON.stringify({
-      holder: lab.n1.zfs.holder,
+      reach: lab.n1.machine.reach,
       identity: lab.n1.identity,
       port: lab.n2.server.port,
       request: { job, source: "n1", target: "n2", volumes, bytesPerSecond: 200_000 },
     }),
   );
-  const commands = () => shell(lab.n2, "pgrep -fc '^zfs (receive|send) .*vm-100-' || true");
-  await until("both ends of the stream", async () => (await commands()) === "2");
+  const count = (node: TestNode, verb: string) =>
+    shell(node, `pgrep --ns $$ --nslist mnt -fc '^(zfs|btrfs) ${verb} .*vm-100-' || true`);
+  const commands = () => Promise.all([count(lab.n1, "send"), count(lab.n2, "receive")]).then((both) => both.join());
+  await until("both ends of the stream", async () => (await commands()) === "1,1", 120_000);
   child.kill("SIGKILL");
-  await until("the end of both ends", async () => (await commands()) === "0");
+  await until("the end of both ends", async () => (await commands()) === "0,0", 60_000);
   await nextRunIsRight("the process was killed");
 });

@@ -77,10 +77,10 @@ describe("how a volume gets to the target", () => {
       "TargetNewer",
     ],
     [
-      "nor when the copy has a user's snapshot",
+      "a user's snapshot of the copy is kept, too",
       { ...side("1"), tookOverAt: 100 },
       replica("1", "9:mine"),
-      "TargetNewer",
+      "from 1 after keeping a branch if it was written to",
     ],
     [
       "the disk with which the guest ran until its node was lost: kept as a branch, with a user's snapshot",
@@ -101,10 +101,10 @@ describe("how a volume gets to the target", () => {
       "from 1 after keeping a branch if it was written to",
     ],
     [
-      "not when the guest was moved in order, and nothing was written since",
+      "a storage counts writes late, so its 0 is not believed",
       { ...side("1"), tookOverAt: 100 },
       { ...side("1"), writtenBytes: 0 },
-      "from 1",
+      "from 1 after keeping a branch if it was written to",
     ],
     ["nor when the guest has run on the source ever since the base", side("1", "4"), side("1", "2"), "Diverged"],
     ["a user's snapshot in between is not", side("1", "5:mine", "3"), replica("1"), "from 1"],
@@ -145,9 +145,34 @@ describe("how a volume gets to the target", () => {
       "NoCommonBase",
     ],
     ["own snapshots on both sides after the base", side("1", "2"), replica("1", `9:${own(3)}`), "Diverged"],
-    ["a user's snapshot on the target", side("1", "2"), replica("1", "9:mine"), "Diverged"],
+    [
+      "a copy that somebody wrote to",
+      side("1"),
+      { ...replica("1"), writtenBytes: 4096 },
+      "from 1 after keeping a branch",
+    ],
+    [
+      "a user's snapshot is never rolled back with a broken run",
+      side("1"),
+      replica("1", `2:${others(2)}`, "9:mine"),
+      "from 1 after keeping a branch",
+    ],
+    ["only the cursor of the base is left", { ...side(), cursors: side("1").versions }, replica("1"), "from 1"],
+    [
+      "a stream that was cut comes first",
+      side("1", "2", "3"),
+      { ...replica("1"), partial: { from: "1", to: "2", token: "" } },
+      "from 1 via 2",
+    ],
+    [
+      "unless it rests on another base",
+      side("1", "2", "3"),
+      { ...replica("1"), partial: { from: "7", to: "2", token: "" } },
+      "from 1",
+    ],
+    ["a user's snapshot on a target that is no copy", side("1", "2"), side("1", "9:mine"), "Diverged"],
     ["the source was taken back, the target is newer", side("1"), replica("1", "2"), "TargetNewer"],
-    ["the target was written to", side("1", "2"), { ...replica("1"), writtenBytes: 4096 }, "TargetModified"],
+    ["a target that is no copy was written to", side("1", "2"), { ...side("1"), writtenBytes: 4096 }, "TargetModified"],
     ["the target was not written to", side("1", "2"), { ...replica("1"), writtenBytes: 0 }, "from 1"],
   ];
   const via = (list: readonly Version[]) => (list.length === 0 ? "" : ` via ${names(list)}`);
@@ -171,7 +196,7 @@ describe("how a volume gets to the target", () => {
   }
 
   test("a refusal shows both sides", () => {
-    const plan = planVolume(side("1", "2"), replica("1", "9:mine"));
+    const plan = planVolume(side("1", "2"), side("1", "9:mine"));
     assert.equal(plan.kind, "conflict");
     assert.ok(plan.kind === "conflict");
     assert.match(plan.message, /^vm-100-root: both sides went on from quorate-100-0-20261101T000000Z/);
@@ -329,6 +354,10 @@ describe("what a guest is recovered to", () => {
     );
   });
 
+  test("a copy that somebody wrote to is ahead: no guest starts with that", () => {
+    assert.equal(newestCompleteSet([{ ...replica("1"), writtenBytes: 4096 }])?.ahead.length, 1);
+  });
+
   test("nothing when a volume is missing or no run was complete", () => {
     assert.equal(set(replica("1"), absent), undefined);
     assert.equal(set(replica("1"), replica("2")), undefined);
@@ -466,6 +495,10 @@ function runOnce(world: World, how: Step, name: string): void {
   const left = new Set(names(leftovers(job, source, target, { source: 1, target: 1 })));
   world.source.versions = world.source.versions.filter(({ id }) => !left.has(id));
   const base = plan.kind === "incremental" ? plan.base : undefined;
+  const branch =
+    plan.kind === "incremental" && plan.beyond.startsWith("Branch")
+      ? target.versions.slice(target.versions.findIndex((version) => version.id === base?.id) + 1)
+      : [];
   if (plan.kind === "incremental" && plan.beyond !== "Nothing") {
     const at = world.target.versions.findIndex((version) => version.id === base?.id);
     world.target.versions = world.target.versions.slice(0, at + 1);
@@ -495,7 +528,7 @@ function runOnce(world: World, how: Step, name: string): void {
       );
   };
   survive(before.source, world.source.versions, (version) => !version.name.startsWith("quorate-100-0"));
-  survive(before.target, world.target.versions, (version) => !version.name.startsWith("quorate-100-"));
+  survive(before.target, [...world.target.versions, ...branch], (version) => !version.name.startsWith("quorate-100-"));
 }
 
 test("neither names nor clocks decide: with any other names and times the base is the same", () => {

@@ -1,4 +1,6 @@
+import type { ReplicationJobSpec } from "../../crds/index.ts";
 import {
+  type Ability,
   isNeeded,
   type JobId,
   neededBy,
@@ -33,7 +35,7 @@ export type VolumePlan =
       /**
        * What to do with data that the target has after the base. `RollBack`: they are remains of a failed run, and are removed. `Branch`: they
        * belong to a history that ended when the guest was recovered from an older copy. They are kept beside the copy. `BranchIfWritten`: the same for
-       * data without a version, where the storage can't say beforehand whether there are any.
+       * what may hold no data at all. The stream is tried first, and the storage refuses it if there are any.
        */
       readonly beyond: Beyond;
     }
@@ -46,6 +48,8 @@ export type ConflictReason =
   | "DataMissing"
   /** The source is encrypted, but the data would be sent unencrypted. */
   | "EncryptedSource"
+  /** The source has snapshots of users, and the job is to refuse that. */
+  | "ExistingSnapshots"
   /** Something that is not a copy of this volume has its name on the target. */
   | "NameTaken"
   /** Both sides have the volume, but no common version. */
@@ -54,7 +58,7 @@ export type ConflictReason =
   | "Diverged"
   /** Only the target has versions after the common base: the source is the older one. */
   | "TargetNewer"
-  /** The target was written to after the common base. */
+  /** The target is no copy, and was written to after the common base. */
   | "TargetModified";
 
 /** How many versions of a job to keep on each side, the base included: at least 1. */
@@ -66,10 +70,17 @@ export interface Retention {
   readonly targetGrid?: string | undefined;
 }
 
+export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshots"]>;
+
 const ALL: Others = { counts: () => true };
 
 /** Plans the next run from the source to the target. Called before the run makes its own version. */
-export function planVolume(source: VolumeState, target: VolumeState, others: Others = ALL): VolumePlan {
+export function planVolume(
+  source: VolumeState,
+  target: VolumeState,
+  others: Others = ALL,
+  existing: ExistingSnapshots = "Skip",
+): VolumePlan {
   const conflict = (reason: ConflictReason, sentence: string): VolumePlan => ({
     kind: "conflict",
     reason,
@@ -77,18 +88,27 @@ export function planVolume(source: VolumeState, target: VolumeState, others: Oth
   });
 
   if (!source.exists) return conflict("DataMissing", "the volume is not on the source");
-  if (source.encrypted === true) {
-    const message = `${volumeName(source.id)}: its dataset is encrypted (property encryption), and would be sent and kept decrypted, which is not done. Leave the volume out of replication (spec.volumes[].replicate: false), or put its data on a dataset that is not encrypted, of a pool on encrypted disks`;
+  if (source.encrypted === true && !bothCan("Raw", source, target)) {
+    const message = `${volumeName(source.id)}: its dataset is encrypted (property encryption), and would be sent and kept decrypted, which is not done. To send it encrypted, give the storage a keyFile; both pools must have the feature encryption, and the volume and its copy must each be their own encryption root (zfs change-key). Or leave the volume out of replication (spec.volumes[].replicate: false)`;
     return { kind: "conflict", reason: "EncryptedSource", message };
   }
-  if (!target.exists) return { kind: "full", via: neededBy(source, others) };
+  if (!target.exists && existing === "Refuse" && source.versions.some(({ job }) => job === undefined))
+    return conflict(
+      "ExistingSnapshots",
+      "it has snapshots that no job made; set spec.existingSnapshots to Send or Skip",
+    );
+  // A first copy may take several runs. It has ended when a version of its own job has arrived.
+  const isFirst =
+    !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
+  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : neededBy(source, others);
+  if (!target.exists) return { kind: "full", via: withResumed(wanted, source, target) };
   if (target.versions.length === 0) {
     return conflict(
       "NameTaken",
       "the target has a volume of this name without any snapshot; rename or remove it there",
     );
   }
-  const base = newestCommon(source.versions, target.versions);
+  const base = baseOf(source, target);
   if (base === undefined) {
     return conflict(
       "NoCommonBase",
@@ -96,7 +116,7 @@ export function planVolume(source: VolumeState, target: VolumeState, others: Oth
     );
   }
 
-  const newerOnSource = after(source.versions, base);
+  const newerOnSource = source.versions.filter(({ order }) => order > base.order);
   const beyond = beyondBase(source, target, base);
   if (beyond === "Unknown") {
     const own = newerOnSource.length > 0;
@@ -110,24 +130,51 @@ export function planVolume(source: VolumeState, target: VolumeState, others: Oth
   if (beyond === "Nothing" && isWritten(target)) {
     return conflict("TargetModified", `${target.writtenBytes} bytes were written to the target after ${base.name}`);
   }
-  return {
-    kind: "incremental",
-    base,
-    via: neededBy(source, others).filter(({ order }) => order > base.order),
-    beyond,
-  };
+  const via = wanted.filter(({ order }) => order > base.order);
+  return { kind: "incremental", base, via: withResumed(via, source, target, base), beyond };
+}
+
+/** The newest version of the target from which the source can send a difference. A version is better than its cursor. */
+function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): Version | undefined {
+  return newestCommon([...cursors, ...versions], target.versions);
+}
+
+/** Puts the version first that the target has a part of, unless an older one must arrive before it. */
+function withResumed(via: Version[], source: VolumeState, { partial }: VolumeState, base?: Version): Version[] {
+  const cut = source.versions.find(({ id, job }) => id === partial?.to && job !== undefined);
+  if (cut === undefined || partial?.from !== base?.id || (base !== undefined && cut.order <= base.order)) return via;
+  return via.every(({ order }) => order > cut.order) ? [cut, ...via] : via;
+}
+
+export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boolean {
+  return sides.every(({ abilities }) => abilities?.includes(ability));
 }
 
 /**
  * The streams that bring the target from its present version to `newest`, which the run has made after the plan. Each stream continues from the
  * previous one. So the target has a complete version after each.
  */
-export function stepsOf(plan: Exclude<VolumePlan, { kind: "conflict" }>, newest: Version): Step[] {
+export function stepsOf(
+  plan: Exclude<VolumePlan, { kind: "conflict" }>,
+  newest: Version,
+  source: VolumeState,
+  target: VolumeState,
+): Step[] {
+  const form = source.encrypted ? "Raw" : "Compressed";
+  // A copy that is taken back loses its part of a stream.
+  const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "BranchIfWritten";
+  const partial = stays && bothCan("Resume", source, target) ? target.partial : undefined;
   const base = plan.kind === "incremental" ? plan.base : undefined;
   const ends = [...plan.via, newest];
   return ends.map((to, index) => {
     const from = index === 0 ? base : ends[index - 1];
-    return from === undefined ? { to } : { from, to };
+    return {
+      to,
+      ...(from === undefined ? {} : { from }),
+      ...(form === "Raw" || bothCan(form, source, target) ? { form } : {}),
+      ...(index === 0 && partial?.to === to.id && partial.from === from?.id ? { resumeToken: partial.token } : {}),
+      ...(to.job === undefined ? { isForeign: true } : {}),
+    };
   });
 }
 
@@ -137,16 +184,21 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
   const isOwn = target.replicaOf === undefined;
   // The source continued from a copy that was taken over at or after the base. So what the target has beyond belongs to the ended history.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
-  // The guest ran with this disk until its node was lost, or until it was moved in order.
-  if (isOwn && hasEnded) {
-    if (newer.length > 0 || isWritten(target)) return "Branch";
-    return target.writtenBytes === undefined ? "BranchIfWritten" : "Nothing";
+  if (isOwn) {
+    if (!hasEnded) return newer.length === 0 ? "Nothing" : "Unknown";
+    // The guest ran with this disk until its node was lost, or until it was moved in order.
+    return newer.length > 0 || isWritten(target) ? "Branch" : "BranchIfWritten";
   }
-  if (newer.length === 0) return "Nothing";
-  if (isOwn || !newer.every((version) => version.job !== undefined)) return "Unknown";
+  const sent = newer.filter(({ job }) => job !== undefined);
+  // Only a person or a snapshot tool can have touched the copy.
+  if (sent.length === 0) {
+    if (isWritten(target)) return "Branch";
+    return newer.length === 0 ? "Nothing" : "BranchIfWritten";
+  }
   if (hasEnded) return "Branch";
   // A complete run ends with a version of its own job. If there are only versions of other jobs, the run was interrupted.
-  return newer.every((version) => version.job !== target.replicaOf) ? "RollBack" : "Unknown";
+  if (sent.some(({ job }) => job === target.replicaOf)) return "Unknown";
+  return sent.length < newer.length || isWritten(target) ? "Branch" : "RollBack";
 }
 
 function isWritten({ writtenBytes = 0 }: VolumeState): boolean {
@@ -166,9 +218,9 @@ export function leftovers(
   retention: Retention,
   others: Others = ALL,
 ): VersionRef[] {
-  const base = newestCommon(source.versions, target.versions);
+  const base = baseOf(source, target);
   if (base === undefined && target.exists) return [];
-  const newer = base === undefined ? inOrder(source.versions) : after(source.versions, base);
+  const newer = inOrder(source.versions).filter(({ order }) => base === undefined || order > base.order);
   const own = newer.filter((version) => version.job === job && !isTakenOver(version, source));
   // The base counts as one of the kept versions.
   const spared = Math.max(1, retention.source) - (base === undefined ? 0 : 1);
@@ -272,7 +324,7 @@ export function newestCompleteSet(
       version.job !== undefined && others.every((other) => other.versions.some(({ name }) => name === version.name)),
   );
   if (complete === undefined) return undefined;
-  const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name);
+  const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
   return { name: complete.name, createdAt: complete.createdAt, ahead };
 }
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { zfsFuseMissing } from "../storage/testing/index.ts";
+import { anyZfs } from "../storage/testing/under-test.ts";
 import { removeCopies } from "./removal.ts";
 import { replicate } from "./run.ts";
 import { checksum, scribble, shell, snapshots, TestNodes, volumeRef } from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = anyZfs;
 const MIB = 1024 * 1024;
 const root = volumeRef("root");
 const nodes = ["n1", "n2", "n3"];
@@ -44,7 +44,7 @@ const remove = (number: number, to: string) =>
 
 test("the copy of a deleted job and its snapshots go; the other job goes on with differences", { skip }, async () => {
   await lab.node("n1").storage.ensureVolume(root, { sizeBytes: 8 * MIB });
-  await lab.node("n1").zfs.zfs("snapshot", "tank/guests/vm-100-root@mine");
+  await lab.node("n1").machine.zfs("snapshot", "tank/guests/vm-100-root@mine");
   await run(1, "n3");
   await run(0, "n2");
   await run(1, "n3");

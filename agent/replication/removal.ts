@@ -75,6 +75,7 @@ async function forgetHere(
     targets.map((node) => ({ node })),
   );
   await replication.discard(volume, job, own);
+  await replication.moveCursor?.(volume, undefined, state.cursors?.filter((cursor) => cursor.job === job) ?? []);
   const others = state.versions.filter((version) => version.holds > 0 && version.job !== job);
   await replication.release(
     volume,

@@ -1,4 +1,5 @@
 import type { Clock } from "../../clock.ts";
+import type { ReplicationJobSpec } from "../../crds/index.ts";
 import type { ErrorClass } from "../../errors.ts";
 import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";
@@ -8,6 +9,8 @@ import type { ReplicationTarget } from "./target.ts";
 
 /** The task of a run. */
 export interface ReplicationRequest {
+  /** What the job says about snapshots and volumes that are in its way. */
+  readonly settings?: Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">;
   readonly job: JobId;
   /** This node. */
   readonly source: string;

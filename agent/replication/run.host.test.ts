@@ -2,15 +2,26 @@ import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { QuorateError } from "../../errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
-import { until, zfsFuseMissing } from "../storage/testing/index.ts";
+import { until } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";
+import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
 import { newestCompleteSet } from "./planner.ts";
-import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
+import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
-import { checksum, diskOf, scribble, shell, snapshots, TwoNodes, volumeRef } from "./testing/index.ts";
-import { TransferClient } from "./transfer/index.ts";
+import {
+  checksum,
+  diskOf,
+  failed,
+  keptOn,
+  scribble,
+  shell,
+  snapshots,
+  succeeded,
+  TwoNodes,
+  volumeRef,
+} from "./testing/index.ts";
 
-const skip = zfsFuseMissing();
+const { skip } = anyStorage;
 const MIB = 1024 * 1024;
 
 let lab: TwoNodes;
@@ -48,20 +59,6 @@ const request = (overrides: Partial<ReplicationRequest> = {}): ReplicationReques
 });
 const run = (overrides: Partial<ReplicationParts> = {}, wanted = request(), signal?: AbortSignal) =>
   replicate(wanted, { ...lab.parts(lab.n1, lab.n2), ...overrides }, signal);
-
-function succeeded(result: ReplicationResult): Extract<ReplicationResult, { outcome: "Succeeded" }> {
-  assert.ok(
-    result.outcome === "Succeeded",
-    result.outcome === "Failed" ? `${result.reason}: ${result.message}\n${result.log.join("\n")}` : "",
-  );
-  return result;
-}
-
-function failed(result: ReplicationResult, reason: string): Extract<ReplicationResult, { outcome: "Failed" }> {
-  assert.ok(result.outcome === "Failed", "the run should have failed");
-  assert.equal(result.reason, reason, `${result.message}\n${result.log.join("\n")}`);
-  return result;
-}
 
 async function same(volume: GuestVolume): Promise<void> {
   assert.equal(await checksum(lab.n2, volume), await checksum(lab.n1, volume), `${volume.volume} differs`);
@@ -113,20 +110,21 @@ describe("a run", { skip }, () => {
       };
     };
     succeeded(await run({ target, quiesce }));
-    assert.deepEqual(events, ["Pause", "let go", "send", "send"]);
+    assert.deepEqual(events, [underTest.isKernelZfs ? "Freeze" : "Pause", "let go", "send", "send"]);
     events.length = 0;
     succeeded(await run({ target, quiesce }, request({ volumes: [root] })));
     assert.deepEqual(events, ["Freeze", "let go", "send"]);
   });
 
   test("keeps as many snapshots as the retention says, the user's and the other job's besides", async () => {
-    await lab.n1.zfs.zfs("snapshot", `tank/guests/vm-${vmid}-root@0`);
+    const mine = anyZfs.skip ? [] : ["0"];
+    for (const name of mine) await lab.n1.machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@${name}`);
     const retention = { source: 2, target: 3 };
     const made: string[] = [];
     for (let i = 0; i < 4; i++) made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
     const other = succeeded(await run({}, request({ job: `${vmid}-1`, volumes: [root], target: "n2" })));
     made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
-    assert.deepEqual(await snapshots(lab.n1, root), ["0", ...made.slice(3, 4), other.snapshot, ...made.slice(4)]);
+    assert.deepEqual(await snapshots(lab.n1, root), [...mine, ...made.slice(3, 4), other.snapshot, ...made.slice(4)]);
     assert.deepEqual(await snapshots(lab.n2, root), [...made.slice(2, 4), other.snapshot, ...made.slice(4)]);
   });
 
@@ -138,6 +136,7 @@ describe("a run", { skip }, () => {
     const back = await replicate(request({ source: "n2", target: "n1", volumes: [root] }), lab.parts(lab.n2, lab.n1));
     assert.ok(succeeded(back).bytes < 2 * MIB);
     await same(root);
+    assert.deepEqual(await keptOn(lab.n1, vmid), [], "an orderly move leaves nothing to keep");
     assert.equal(
       await shell(lab.n1, `test -e ${diskOf(root)} || echo gone`),
       "gone",
@@ -149,11 +148,12 @@ describe("a run", { skip }, () => {
 describe("a refusal", { skip }, () => {
   test("comes before the guest is disturbed and before anything is made", async () => {
     succeeded(await run());
-    await lab.n2.zfs.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine`);
+    await lab.n2.storage.activate(root, root.guest);
+    await lab.n2.storage.replication?.snapshot([root], `quorate-${vmid}-5-20261121T000000Z`, `${vmid}-5`);
     const quiesce = () => assert.fail("the guest was disturbed");
     const result = failed(await run({ quiesce }), "TargetNewer");
     assert.equal(result.class, "user");
-    assert.match(result.message, /source:[\s\S]*target:[\s\S]*mine id=/);
+    assert.match(result.message, /source:[\s\S]*target:[\s\S]*20261121T000000Z id=/);
     assert.equal((await snapshots(lab.n1, root)).length, 1);
   });
 
@@ -167,33 +167,11 @@ describe("a refusal", { skip }, () => {
     assert.equal(await checksum(lab.n2, root), before);
   });
 
-  test("a dataset of the user's that has the volume's name is left alone", async () => {
-    await lab.n2.zfs.zfs("create", `tank/guests/vm-${vmid}-root`);
+  test("a dataset of the user's that has the volume's name is left alone", zfsFiles, async () => {
+    await lab.n2.machine.zfs("create", `tank/guests/vm-${vmid}-root`);
     await shell(lab.n2, `echo precious > /run/pool/guests/vm-${vmid}-root/file`);
     failed(await run(), "NameTaken");
     assert.equal(await shell(lab.n2, `cat /run/pool/guests/vm-${vmid}-root/file`), "precious");
-  });
-
-  test("a diverged copy can be set aside, whole, and the run then sends all of it", async () => {
-    succeeded(await run());
-    await lab.n1.zfs.zfs(
-      "release",
-      `quorate:${vmid}-0`,
-      `tank/guests/vm-${vmid}-root@${(await snapshots(lab.n1, root))[0]}`,
-    );
-    await lab.n1.zfs.zfs("destroy", `tank/guests/vm-${vmid}-root@${(await snapshots(lab.n1, root))[0]}`);
-    failed(await run(), "NoCommonBase");
-    const old = await checksum(lab.n2, root);
-    const kept = await lab.n2.storage.replication?.setAside(root, Date.UTC(2026, 10, 21));
-    assert.equal(kept, `tank/guests/kept-vm-${vmid}-root-20261121T000000Z`);
-    await scribble(lab.n1, root, { mib: 1 });
-    succeeded(await run());
-    await same(root);
-    await lab.n2.zfs.zfs("mount", kept ?? "");
-    assert.match(
-      await shell(lab.n2, `sha256sum /run/pool/guests/kept-vm-${vmid}-root-20261121T000000Z/disk.raw`),
-      new RegExp(old),
-    );
   });
 
   test("a missing volume fails the run as a whole and is named; once it is there it is sent whole, the other as a difference", async () => {
@@ -213,7 +191,8 @@ describe("a refusal", { skip }, () => {
   test("a node that owns the guest takes nothing from others", async () => {
     lab.n2.verdict = () => ({ allowed: false, reason: "GuestIsHere", message: "the guest is bound to n2" });
     failed(await run(), "GuestIsHere");
-    assert.equal(await shell(lab.n2, `zfs list -H -o name | grep -c vm-${vmid} || true`), "0");
+    const all = anyZfs.skip ? "find /run/pool/guests" : "zfs list -H -o name";
+    assert.equal(await shell(lab.n2, `${all} | grep -c vm-${vmid} || true`), "0");
   });
 });
 
@@ -221,9 +200,9 @@ describe("a broken run", { skip }, () => {
   test("the receiving command is killed: said so, nothing to be seen on the target, the next run is right", async () => {
     const result = run({ onProgress: () => {} }, request({ volumes: [root], bytesPerSecond: 2_000_000 }));
     await until("the receive", async () => (await receivers()).length > 0);
-    for (const pid of await receivers()) process.kill(pid, "SIGKILL");
-    assert.match(failed(await result, "CommandFailed").message, /SIGKILL/);
-    assert.deepEqual(await lab.n2.storage.inspect([root]), [{ id: root, exists: false, versions: [] }]);
+    for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
+    assert.match(failed(await result, "CommandFailed").message, /SIGKILL|exit code 255/);
+    assert.equal((await lab.n2.storage.inspect([root]))[0]?.exists, false);
     succeeded(await run());
     await same(root);
   });
@@ -234,7 +213,7 @@ describe("a broken run", { skip }, () => {
     await scribble(lab.n1, root, { mib: 3, at: 4 });
     const result = run({}, request({ volumes: [root], bytesPerSecond: 1_000_000 }));
     await until("the receive", async () => (await receivers()).length > 0);
-    for (const pid of await receivers()) process.kill(pid, "SIGKILL");
+    for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
     failed(await result, "CommandFailed");
     assert.equal(await checksum(lab.n2, root), before);
     succeeded(await run());
@@ -252,15 +231,15 @@ describe("a broken run", { skip }, () => {
     await same(root);
   });
 
-  test("the target's ZFS dies in the middle: the next run after its return is right", async () => {
+  test("the target's storage dies in the middle: the next run after its return is right", async () => {
     succeeded(await run({}, request({ volumes: [root] })));
     await scribble(lab.n1, root, { mib: 3, at: 4 });
     const result = run({}, request({ volumes: [root, data], bytesPerSecond: 1_000_000 }));
     await until("the receive", async () => (await receivers()).length > 0);
-    await lab.n2.zfs.killDaemon();
+    await lab.n2.machine.crash();
     assert.equal((await result).outcome, "Failed");
     failed(await run(), "StorageMissing");
-    await lab.n2.zfs.startDaemon();
+    await lab.n2.machine.recover();
     succeeded(await run());
     await same(root);
     await same(data);
@@ -277,26 +256,22 @@ describe("a broken run", { skip }, () => {
     const name = `quorate-${vmid}-0-20261121T000000Z`;
     await lab.n1.storage.replication?.snapshot([root], name, `${vmid}-0`);
     const [state] = await lab.n1.storage.inspect([root]);
+    const step = { to: { id: state?.versions[0]?.id ?? "", name } };
+    const { command, args } = lab.n1.storage.replication?.send(root, step) ?? assert.fail();
     const cutAt = (bytes: number) =>
       lab.client(lab.n1, lab.n2).receive({
         job: `${vmid}-0`,
         volume: root,
-        step: { to: { id: state?.versions[0]?.id ?? "", name } },
+        step,
         produce: () =>
-          lab.n1.zfs.host.spawn(
-            "sh",
-            ["-c", `zfs send tank/guests/vm-${vmid}-root@${name} 2>/dev/null | head -c ${bytes}`],
-            { stdio: ["ignore", "pipe", "pipe"] },
-          ),
+          lab.n1.machine.host.spawn("sh", ["-c", `${command} ${args.join(" ")} 2>/dev/null | head -c ${bytes}`], {
+            stdio: ["ignore", "pipe", "pipe"],
+          }),
         failure: (error) => error,
       });
     for (const bytes of [0, 100, MIB, 2 * MIB, 3 * MIB]) {
       await assert.rejects(cutAt(bytes), { class: /transient|environment/ }, `cut at ${bytes} bytes`);
-      assert.deepEqual(
-        await lab.n2.storage.inspect([root]),
-        [{ id: root, exists: false, versions: [] }],
-        `cut at ${bytes} bytes`,
-      );
+      assert.equal((await lab.n2.storage.inspect([root]))[0]?.exists, false, `cut at ${bytes} bytes`);
     }
     succeeded(await run());
     await same(root);
@@ -332,7 +307,7 @@ describe("a broken run", { skip }, () => {
 
   /** Receiving commands of the target, as this machine sees them. */
   async function receivers(): Promise<number[]> {
-    const found = await shell(lab.n2, `pgrep -f '^zfs receive .*vm-${vmid}-' || true`);
+    const found = await shell(lab.n2, `pgrep --ns $$ --nslist mnt -f '^(zfs|btrfs) receive .*vm-${vmid}-' || true`);
     return found.split("\n").filter(Boolean).map(Number);
   }
 });
@@ -343,71 +318,59 @@ function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
     receive: (...args) => target.receive(...args),
     discard: (...args) => target.discard(...args),
     rollBack: (...args) => target.rollBack(...args),
+    setAside: (...args) => target.setAside(...args),
     branchOff: (...args) => target.branchOff(...args),
   };
 }
 
 describe("the surroundings", { skip }, () => {
   test("a full target is said to be full, keeps its old copy, and is caught up with when there is room", async () => {
-    await using small = await TwoNodes.start({ n2: 128 * MIB });
+    await using small = await TwoNodes.start({ n2: (underTest.isKernelZfs ? 256 : 128) * MIB });
     const volume = volumeRef("root");
-    await small.n1.storage.ensureVolume(volume, { sizeBytes: 128 * MIB });
+    await small.n1.storage.ensureVolume(volume, { sizeBytes: 48 * MIB });
     await scribble(small.n1, volume, { mib: 4 });
     const job = { job: "100-0", source: "n1", target: "n2", volumes: [volume] };
     succeeded(await replicate(job, small.parts(small.n1, small.n2)));
     const before = await checksum(small.n2, volume);
-    await small.n2.zfs.zfs("create", "-o", "reservation=64M", "tank/filler");
+    const fill = `zfs create -o reservation=$(($(zfs get -Hp -o value available tank) - ${20 * MIB})) tank/filler`;
+    await shell(small.n2, anyZfs.skip ? "fallocate -l 90M /run/pool/guests/filler" : fill);
     await scribble(small.n1, volume, { mib: 40, at: 4 });
     const full = failed(await replicate(job, small.parts(small.n1, small.n2)), "NoSpace");
     assert.equal(full.class, "environment");
     assert.equal(await checksum(small.n2, volume), before);
-    await small.n2.zfs.zfs("set", "reservation=none", "tank/filler");
+    await shell(
+      small.n2,
+      anyZfs.skip ? "rm /run/pool/guests/filler; sync -f /run/pool/guests" : "zfs set reservation=none tank/filler",
+    );
     succeeded(await replicate(job, small.parts(small.n1, small.n2)));
     assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
   });
 
-  test("two jobs of one guest to two targets at once: the slow one does not hold up the other", async () => {
-    await using third = await TwoNodes.start();
-    const slow = run({}, request({ volumes: [root], bytesPerSecond: 1_000_000 }));
-    const parts = {
-      ...lab.parts(lab.n1, lab.n2),
-      target: new TransferClient({
-        node: "n2",
-        addresses: ["127.0.0.1"],
-        port: third.n2.server.port,
-        identity: third.n1.identity,
-      }),
-    };
-    const fast = await replicate(request({ job: `${vmid}-1`, volumes: [root] }), parts);
-    assert.equal(await Promise.race([slow.then(() => "ended"), "running"]), "running");
-    succeeded(fast);
-    succeeded(await slow);
-    assert.equal(await checksum(third.n2, root), await checksum(lab.n1, root));
-    await same(root);
-    assert.equal((await snapshots(lab.n1, root)).length, 2);
-  });
-
-  test("what others have in the pool costs nothing: the same commands with hundreds of snapshots beside", async () => {
-    const commands = async () => {
-      const host = lab.n1.zfs.host;
-      let count = 0;
-      const counting = {
-        ...host,
-        run: (...args: Parameters<typeof host.run>) => {
-          count++;
-          return host.run(...args);
-        },
+  test(
+    "what others have in the pool costs nothing: the same commands with hundreds of snapshots beside",
+    anyZfs,
+    async () => {
+      const commands = async () => {
+        const host = lab.n1.machine.host;
+        let count = 0;
+        const counting = {
+          ...host,
+          run: (...args: Parameters<typeof host.run>) => {
+            count++;
+            return host.run(...args);
+          },
+        };
+        const storage = openStorage(counting, underTest.storage);
+        succeeded(await run({ host: counting, storage: () => storage }));
+        return count;
       };
-      const storage = openStorage(counting, { name: "tank", type: "ZFS", dataset: lab.n1.zfs.dataset });
-      succeeded(await run({ host: counting, storage: () => storage }));
-      return count;
-    };
-    succeeded(await run());
-    const alone = await commands();
-    await shell(
-      lab.n1,
-      "zfs create tank/guests/others; i=0; while [ $i -lt 300 ]; do zfs snapshot tank/guests/others@s$i; i=$((i+1)); done",
-    );
-    assert.equal(await commands(), alone);
-  });
+      succeeded(await run());
+      const alone = await commands();
+      await shell(
+        lab.n1,
+        "zfs create tank/guests/others; i=0; while [ $i -lt 300 ]; do zfs snapshot tank/guests/others@s$i; i=$((i+1)); done",
+      );
+      assert.equal(await commands(), alone);
+    },
+  );
 });

@@ -3,6 +3,7 @@ import { classify, QuorateError } from "../../errors.ts";
 import {
   type GuestVolume,
   inspectVolumes,
+  jobVmid,
   type Others,
   type StorageDriver,
   snapshotName,
@@ -10,9 +11,10 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { planVolume, type Retention, type VolumePlan } from "./planner.ts";
+import { type ConflictReason, planVolume, type Retention, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
+import { SourceTurns } from "./source-turns.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 /**
@@ -39,7 +41,16 @@ export async function replicate(
   }
 }
 
+const IN_THE_WAY: readonly ConflictReason[] = [
+  "NameTaken",
+  "NoCommonBase",
+  "Diverged",
+  "TargetNewer",
+  "TargetModified",
+];
+
 class Run {
+  readonly #turns: SourceTurns;
   readonly #request: ReplicationRequest;
   readonly #parts: ReplicationParts;
   readonly #log: RunLog;
@@ -54,6 +65,7 @@ class Run {
     this.#request = request;
     this.#parts = parts;
     this.#log = log;
+    this.#turns = SourceTurns.of(parts.host, jobVmid(request.job));
     this.#signal = signal;
     this.#clock = parts.clock ?? systemClock;
     const { source, target, nodes, mayHave, retention = { source: 1, target: 1 } } = request;
@@ -68,13 +80,25 @@ class Run {
     const { job, source, target } = this.#request;
     this.#log.add(`job ${job} from ${source} to ${target}`);
     const startedMs = this.#clock.elapsedMs();
-    const volumes = await this.#plan();
-    for (const volume of volumes) await volume.prepare();
-    const name = await this.#snapshot(volumes);
-    const now = await this.#inspect();
+    const before = await this.#target();
+    let endUse = () => {};
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
-    for (const [i, volume] of volumes.entries()) sent.push(await volume.send(now[i], name));
-    await this.#verify(volumes);
+    let volumes: VolumeRun[] = [];
+    let name = "";
+    try {
+      await this.#turns.take(async () => {
+        volumes = this.#plan(await this.#inspect(), before);
+        endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
+        for (const volume of volumes) await volume.prepare();
+        name = await this.#snapshot(volumes);
+        const now = await this.#inspect();
+        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name);
+      });
+      for (const volume of volumes) sent.push(await volume.send());
+    } finally {
+      endUse();
+    }
+    const after = await this.#verify(volumes);
     const bytes = sent.reduce((sum, volume) => sum + volume.bytes, 0);
     const success: ReplicationSuccess = {
       snapshot: name,
@@ -86,25 +110,37 @@ class Run {
     this.#log.add(`${name} is on ${target}: ${bytes} bytes in ${success.durationSeconds} s`);
     await this.#parts.record(success, this.#log.lines);
     // The data are safe now. If the clean-up fails, the next run does it.
-    await this.#tidy(volumes).catch((error: unknown) =>
-      this.#log.add(`old snapshots of job ${job} remain: ${classify(error).message}`),
-    );
+    await this.#tidy(volumes, after);
     return success;
   }
 
-  /** Checks both sides first. Problems are found before anything is changed and before the guest is quiesced. */
-  async #plan(): Promise<VolumeRun[]> {
-    const { job, volumes, target } = this.#request;
+  /** The volumes on the target. Those that are in the way are set aside first, if a person has consented to that for this target. */
+  async #target(): Promise<VolumeState[]> {
+    const { job, volumes, target, settings } = this.#request;
     if (volumes.length === 0)
       throw new QuorateError("NothingToReplicate", `job ${job}: the guest has no volume to replicate`);
-    const [here, there] = await this.#bothSides();
+    const there = await this.#parts.target.describe(volumes);
+    if (settings?.setAsideOnNodeName !== target) return there;
+    const here = await this.#inspect();
+    for (const [i, ref] of volumes.entries()) {
+      const plan = here[i] && there[i] && planVolume(here[i], there[i]);
+      if (plan?.kind !== "conflict" || !IN_THE_WAY.includes(plan.reason)) continue;
+      const kept = await this.#parts.target.setAside(job, ref);
+      this.#log.add(`${ref.volume}: ${plan.reason}; what ${target} had is kept there as ${kept}`);
+    }
+    return this.#parts.target.describe(volumes);
+  }
+
+  /** Checks both sides first. Problems are found before anything is changed and before the guest is quiesced. */
+  #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
+    const { volumes, target, settings } = this.#request;
     const planned: VolumeRun[] = [];
     const conflicts: Extract<VolumePlan, { kind: "conflict" }>[] = [];
     volumes.forEach((ref, i) => {
       const [source, copy] = [here[i], there[i]];
       if (source === undefined || copy === undefined)
         throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
-      const plan = planVolume(source, copy, this.#others);
+      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots);
       if (plan.kind === "conflict") conflicts.push(plan);
       else planned.push(this.#volumeRun(ref, source, copy, plan));
     });
@@ -134,6 +170,7 @@ class Run {
         others: this.#others,
         retention: this.#retention,
         signal: this.#signal,
+        turns: this.#turns,
       },
       { ref, storage: replication, source, target, plan },
     );
@@ -162,27 +199,39 @@ class Run {
     this.#log.add(
       `snapshot ${name} of ${volumes.length} volume(s); the guest was held for ${this.#clock.elapsedMs() - startedMs} ms`,
     );
-    for (const volume of volumes) await volume.made(name);
     return name;
   }
 
   /** Checks the target's own list of versions. An acknowledgement alone is not enough. */
-  async #verify(volumes: readonly VolumeRun[]): Promise<void> {
+  async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
     const there = await this.#parts.target.describe(this.#request.volumes);
     for (const [i, volume] of volumes.entries()) volume.verify(there[i]);
-    for (const volume of volumes) await volume.arrived();
+    await this.#turns.take(async () => {
+      for (const volume of volumes) await volume.arrived();
+    });
+    return there;
   }
 
-  async #tidy(volumes: readonly VolumeRun[]): Promise<void> {
-    const [here, there] = await this.#bothSides();
-    for (const [i, volume] of volumes.entries()) {
-      const [source, copy] = [here[i], there[i]];
-      if (source !== undefined && copy !== undefined) await volume.tidy(source, copy);
+  async #tidy(volumes: readonly VolumeRun[], there: readonly VolumeState[]): Promise<void> {
+    const onTarget: Promise<void>[] = [];
+    try {
+      await this.#turns.take(async () => {
+        const here = await this.#inspect();
+        for (const [i, volume] of volumes.entries()) {
+          const [source, copy] = [here[i], there[i]];
+          if (source === undefined || copy === undefined) continue;
+          onTarget.push(volume.tidyTarget(source, copy).catch((error: unknown) => this.#untidy(error)));
+          await volume.tidySource(source, copy);
+        }
+      });
+    } catch (error) {
+      this.#untidy(error);
     }
+    await Promise.all(onTarget);
   }
 
-  async #bothSides(): Promise<[VolumeState[], VolumeState[]]> {
-    return Promise.all([this.#inspect(), this.#parts.target.describe(this.#request.volumes)]);
+  #untidy(error: unknown): void {
+    this.#log.add(`old snapshots of job ${this.#request.job} remain: ${classify(error).message}`);
   }
 
   #inspect(): Promise<VolumeState[]> {

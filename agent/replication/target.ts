@@ -34,6 +34,8 @@ export interface ReplicationTarget {
   rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void>;
   /** Rolls the copy back to this version, but keeps the newer versions beside it. @returns the name under which they are kept */
   branchOff(job: JobId, volume: GuestVolume, to: VersionRef): Promise<string>;
+  /** As `ReplicationStorage.setAside`. */
+  setAside(job: JobId, volume: GuestVolume): Promise<string>;
   /** Removes the job's copy of the volume. Refuses other volumes (`NotOurs`). */
   remove(job: JobId, volume: GuestVolume): Promise<void>;
 }

@@ -1,19 +1,21 @@
 import type { Clock } from "../../clock.ts";
 import { classify, QuorateError } from "../../errors.ts";
 import {
+  type CopyMark,
   Guarantee,
   type GuestVolume,
   type Others,
   type ReplicationStorage,
+  type Step,
   type Version,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { leftovers, planCleanup, type Retention, stepsOf, type VolumePlan } from "./planner.ts";
+import { bothCan, leftovers, planCleanup, type Retention, stepsOf, type VolumePlan } from "./planner.ts";
 import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
-import type { VolumeStream } from "./target.ts";
+import type { SourceTurns } from "./source-turns.ts";
 
 /** Data that all volumes of a run share. */
 export interface RunContext {
@@ -24,6 +26,7 @@ export interface RunContext {
   readonly others: Others;
   readonly retention: Retention;
   readonly signal: AbortSignal | undefined;
+  readonly turns: SourceTurns;
 }
 
 interface PlannedVolume {
@@ -35,6 +38,11 @@ interface PlannedVolume {
   readonly plan: Exclude<VolumePlan, { kind: "conflict" }>;
 }
 
+/** With these reasons, a storage refuses a difference onto data that came after its base. */
+const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
+/** With these, a resumed stream may have failed because it was resumed. */
+const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed"];
+
 /** One volume in a run. The methods are the steps of the run, in this order. */
 export class VolumeRun {
   readonly ref: GuestVolume;
@@ -44,7 +52,7 @@ export class VolumeRun {
   readonly #planned: PlannedVolume;
   readonly #guarantee: Guarantee;
   readonly #base: Version | undefined;
-  #sent: Version | undefined;
+  #made: { readonly newest: Version; readonly now: VolumeState; readonly steps: readonly Step[] } | undefined;
 
   constructor(context: RunContext, planned: PlannedVolume) {
     this.#context = context;
@@ -66,105 +74,190 @@ export class VolumeRun {
 
   /** The names of its versions on either side. */
   get names(): string[] {
-    return [...this.#planned.source.versions, ...this.#planned.target.versions].map(({ name }) => name);
+    const { source, target } = this.#planned;
+    return [...source.versions, ...(source.cursors ?? []), ...target.versions].map(({ name }) => name);
   }
 
   /** Holds the base, and removes what earlier runs left behind. */
   async prepare(): Promise<void> {
-    const { request, parts, log, retention, others } = this.#context;
-    const { ref, storage, plan } = this;
-    const { job } = request;
-    if (this.#base !== undefined) await this.#guarantee.restsOn(this.#base.name);
-    const left = leftovers(job, this.#planned.source, this.#planned.target, retention, others);
-    if (left.length > 0) {
-      log.add(`${ref.volume}: removing ${left.map(({ name }) => name).join(", ")}, which never arrived`);
-      await storage.discard(ref, job, left);
+    const { request, retention, others, turns } = this.#context;
+    const { source, target } = this.#planned;
+    const base = this.#base;
+    const isHeld = base?.job === request.job && base.holds > 0;
+    if (base !== undefined && !base.isCursor && !isHeld) await this.#guarantee.restsOn(base.name);
+    const left = turns.unused(leftovers(request.job, source, target, retention, others));
+    if (left.length === 0) return;
+    this.#say(`removing ${namesOf(left)}, which never arrived`);
+    await this.storage.discard(this.ref, request.job, left);
+  }
+
+  /** Call this when the run has made a version with this name. @param now the source as it is */
+  async made(now: VolumeState | undefined, name: string): Promise<void> {
+    const newest = now?.versions.find((version) => version.name === name);
+    if (now === undefined || newest === undefined)
+      throw new QuorateError("SnapshotGone", `${volumeName(this.ref)}@${name} was removed before it was sent`);
+    const steps = stepsOf(this.plan, newest, now, this.#planned.target);
+    this.#made = { newest, now, steps };
+    await this.#guarantee.restsOn(name);
+    await this.#guarantee.begins(now, this.#base, steps);
+  }
+
+  /** Brings the target to that version. */
+  async send(): Promise<Sent> {
+    const { parts, clock } = this.#context;
+    const { newest, now, steps } = this.#begun();
+    const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
+    let bytes = 0;
+    for (const step of steps) {
+      const marks = step.to === newest ? this.#guarantee.marksFor(now, newest) : undefined;
+      const stream = (how: Step) => this.#stream(how, marks, meter);
+      bytes += await (step === steps[0] ? this.#sendFirst(step, stream) : stream(step));
     }
+    const { kind, via } = this.plan;
+    this.#say(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
+    return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
+  }
+
+  /** The first stream meets whatever the target has after the base. */
+  async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number> {
+    const { request, parts } = this.#context;
+    const { target, plan } = this.#planned;
+    const { resumeToken, ...anew } = step;
+    await this.#takeBack();
+    if (resumeToken !== undefined) this.#say(`resuming ${step.to.name}`);
+    else if (target.partial !== undefined)
+      this.#say(`the part of a stream on ${request.target} is of no use any more; it is dropped`);
+    const afterBase = target.versions.slice(target.versions.findIndex(({ id }) => id === step.from?.id) + 1);
+    const foreign = afterBase.filter(({ job }) => job === undefined);
+    const removes = foreign.length > 0 && request.settings?.emptySnapshotsOfOthers === "Remove";
+    if (foreign.length > 0)
+      this.#say(
+        `somebody else made ${namesOf(foreign)} on ${request.target}${removes ? "; what is empty is removed" : ""}`,
+      );
+    try {
+      return await stream(removes ? { ...step, removesEmpty: true } : step);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      const mayBranch =
+        plan.kind === "incremental" &&
+        (plan.beyond === "BranchIfWritten" || (plan.beyond === "Nothing" && target.replicaOf !== undefined));
+      if (mayBranch && HAS_MORE.includes(reason)) await this.#branchOff(plan.base);
+      else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
+      // A stream that came further is resumed again.
+      else if ((await parts.target.describe([this.ref]))[0]?.partial?.token !== resumeToken) throw error;
+      else this.#say(`it cannot be resumed, and begins anew: ${message}`);
+      return stream(anew);
+    }
+  }
+
+  async #takeBack(): Promise<void> {
+    const { request, parts } = this.#context;
+    const { plan } = this;
     if (plan.kind !== "incremental") return;
-    if (plan.beyond === "RollBack") {
-      log.add(`${ref.volume}: taking the target back to ${plan.base.name} after a broken run`);
-      await parts.target.rollBack(job, ref, plan.base);
-    }
     if (plan.beyond === "Branch") await this.#branchOff(plan.base);
+    if (plan.beyond !== "RollBack") return;
+    this.#say(`taking the target back to ${plan.base.name} after a broken run`);
+    await parts.target.rollBack(request.job, this.ref, plan.base);
   }
 
   async #branchOff(base: Version): Promise<void> {
-    const { request, parts, log } = this.#context;
+    const { request, parts } = this.#context;
     const kept = await parts.target.branchOff(request.job, this.ref, base);
-    log.add(
-      `${this.ref.volume}: the disk on ${request.target} had data from before the guest was recovered here; it goes on from ${base.name}, and that data is kept there as ${kept}`,
+    this.#say(
+      `the disk on ${request.target} had data that the guest lacks here; it goes on from ${base.name}, and that data is kept there as ${kept}`,
     );
   }
 
-  /** Call this when the run has made a version with this name. */
-  async made(name: string): Promise<void> {
-    await this.#guarantee.restsOn(name);
+  async #stream(step: Step, marks: readonly CopyMark[] | undefined, meter: ProgressMeter): Promise<number> {
+    const { request, parts, signal } = this.#context;
+    const { command, args } = this.storage.send(this.ref, step);
+    return parts.target.receive({
+      job: request.job,
+      volume: this.ref,
+      step,
+      ...(marks === undefined ? {} : { marks }),
+      produce: () => parts.host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] }),
+      failure: (error) => this.storage.failure(error),
+      onBytes: (count) => meter.add(count),
+      ...(request.bytesPerSecond === undefined ? {} : { bytesPerSecond: request.bytesPerSecond }),
+      ...(signal === undefined ? {} : { signal }),
+    });
   }
 
-  /** Brings the target to the version with this name. @param now the source as it is */
-  async send(now: VolumeState | undefined, name: string): Promise<Sent> {
-    const { request, parts, log, clock, signal } = this.#context;
-    const { ref, storage, plan } = this;
-    const newest = now?.versions.find((version) => version.name === name);
-    if (now === undefined || newest === undefined)
-      throw new QuorateError("SnapshotGone", `${volumeName(ref)}@${name} was removed before it was sent`);
-    const total = this.#base === undefined ? now.referencedBytes : undefined;
-    const meter = new ProgressMeter(ref.volume, clock, total, parts.onProgress);
-    let bytes = 0;
-    for (const step of stepsOf(plan, newest)) {
-      const isLast = step.to === newest;
-      await this.#guarantee.sends(step, isLast);
-      const { command, args } = storage.send(ref, step);
-      const stream: VolumeStream = {
-        job: request.job,
-        volume: ref,
-        step,
-        ...(isLast ? { marks: this.#guarantee.marksFor(now, newest) } : {}),
-        produce: () => parts.host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] }),
-        failure: (error) => storage.failure(error),
-        onBytes: (count) => meter.add(count),
-        ...(request.bytesPerSecond === undefined ? {} : { bytesPerSecond: request.bytesPerSecond }),
-        ...(signal === undefined ? {} : { signal }),
-      };
-      bytes += await parts.target.receive(stream).catch(async (error: unknown) => {
-        if (plan.kind !== "incremental" || plan.beyond !== "BranchIfWritten" || step.from !== plan.base) throw error;
-        if (classify(error).reason !== "TargetModified") throw error;
-        await this.#branchOff(plan.base);
-        return parts.target.receive(stream);
-      });
-    }
-    const along = plan.via.map((via) => via.name).join(", ");
-    log.add(`${ref.volume}: ${bytes} bytes sent${along === "" ? "" : `, ${along} with it`}`);
-    this.#sent = newest;
-    return { volume: ref.volume, kind: plan.kind, id: newest.id, bytes, createdAt: newest.createdAt };
+  #doneWithout(): string {
+    const { source, target } = this.#planned;
+    const lacking = [
+      ...(bothCan("Resume", source, target) ? [] : ["resume"]),
+      ...(bothCan("Cursors", source) ? [] : ["bookmarks"]),
+      ...(bothCan("Compressed", source, target) ? [] : ["compressed sends"]),
+    ];
+    return lacking.length === 0 ? "" : ` (these pools do without ${lacking.join(", ")})`;
   }
 
   /** @throws QuorateError NotVerified when the target's own list does not show what was sent */
   verify(there: VolumeState | undefined): void {
-    const sent = this.#sent;
-    if (sent === undefined || there?.versions.some(({ id }) => id === sent.id) === true) return;
-    const message = `${volumeName(this.ref)} on ${this.#context.request.target} has no ${sent.name} (${sent.id}) after it was sent`;
+    const { newest } = this.#begun();
+    if (there?.versions.some(({ id }) => id === newest.id) === true) return;
+    const message = `${volumeName(this.ref)} on ${this.#context.request.target} has no ${newest.name} (${newest.id}) after it was sent`;
     throw new QuorateError("NotVerified", message);
   }
 
   /** Call this when all volumes of the run have arrived. */
   async arrived(): Promise<void> {
-    if (this.#sent !== undefined) await this.#guarantee.arrived(this.#sent);
+    await this.#guarantee.arrived(this.#begun().newest);
   }
 
-  /** Removes old versions after the run has been recorded. */
-  async tidy(source: VolumeState, copy: VolumeState): Promise<void> {
-    const { request, parts, log, retention, others } = this.#context;
-    const { job, jobs } = request;
-    await this.#guarantee.letGo(source, this.#base);
-    const old = planCleanup(job, source, copy, retention, others, jobs);
-    const kept: string[] = [];
-    // The target first: the base on the source is the last to go.
-    if (old.target.length > 0) kept.push(...(await parts.target.discard(job, this.ref, old.target)).kept);
-    if (old.source.length > 0) kept.push(...(await this.storage.discard(this.ref, job, old.source)).kept);
-    if (kept.length > 0)
-      log.add(`${this.ref.volume}: ${kept.join(", ")} stays: somebody else holds it, or a kept branch depends on it`);
+  /** Removes old versions from the target, after the run has been recorded. */
+  async tidyTarget(source: VolumeState, copy: VolumeState): Promise<void> {
+    const { request, parts } = this.#context;
+    const old = this.#old(source, copy).target;
+    if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
+
+  /** Likewise from the source, with old holds and cursors. */
+  async tidySource(source: VolumeState, copy: VolumeState): Promise<void> {
+    const { job, jobs } = this.#context.request;
+    await this.#guarantee.letGo(source, this.#base);
+    const old = this.#context.turns.unused(this.#old(source, copy).source);
+    const kept = old.length === 0 ? [] : (await this.storage.discard(this.ref, job, old)).kept;
+    this.#stays(kept);
+    const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
+    await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
+    await this.#guarantee.moveCursor(source, this.#begun().newest, jobs);
+  }
+
+  #old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
+    const { request, retention, others } = this.#context;
+    return planCleanup(request.job, source, copy, retention, others, request.jobs);
+  }
+
+  #stays(names: readonly string[]): void {
+    if (names.length > 0)
+      this.#say(`${names.join(", ")} stays: somebody else holds it, or a kept branch depends on it`);
+  }
+
+  #begun() {
+    if (this.#made !== undefined) return this.#made;
+    throw new QuorateError("InternalError", `the run has made no version of ${volumeName(this.ref)}`);
+  }
+
+  #say(sentence: string): void {
+    this.#context.log.add(`${this.ref.volume}: ${sentence}`);
+  }
+}
+
+function namesOf(versions: readonly Pick<Version, "name">[]): string {
+  return versions.map(({ name }) => name).join(", ");
+}
+
+/** Roughly what there is to send, where the storage can say. */
+function bytesAfter(base: Version | undefined, { versions, referencedBytes }: VolumeState): number | undefined {
+  if (base === undefined) return referencedBytes;
+  const written = versions.reduce(
+    (sum, { order, writtenBytes = 0 }) => sum + (order > base.order ? writtenBytes : 0),
+    0,
+  );
+  return written === 0 ? undefined : written;
 }
 
 type Sent = ReplicationSuccess["volumes"][number] & Pick<Version, "createdAt">;

@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import { QuorateError } from "../../errors.ts";
 import type { Host } from "../host/index.ts";
 
-const COPY_TIMEOUT_MS = 3_600_000;
+export const COPY_TIMEOUT_MS = 3_600_000;
 const TIMEOUT_MS = 30_000;
 
 /** The file in a volume's directory that is the guest's disk. */
@@ -19,25 +19,10 @@ export async function ensureDiskFile(
 ): Promise<string> {
   const disk = `${directory}/${DISK_FILE}`;
   if ((await fileSize(host, disk)) !== undefined) return disk;
-  if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 512 || sizeBytes % 512 !== 0) {
-    throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
-  }
+  await requireFit(host, disk, sizeBytes, image);
   const partial = `${directory}/.${DISK_FILE}.partial`;
   await host.run("rm", ["-f", "--", partial], { timeoutMs: TIMEOUT_MS });
   if (image !== undefined) {
-    const imageBytes = await fileSize(host, image);
-    if (imageBytes === undefined) {
-      throw new QuorateError(
-        "ImageMissing",
-        `image ${image} is not on this host; put it there or correct the guest's image`,
-      );
-    }
-    if (imageBytes > sizeBytes) {
-      throw new QuorateError(
-        "ImageTooLarge",
-        `image ${image} has ${imageBytes} bytes, the volume ${sizeBytes}; enlarge the volume`,
-      );
-    }
     await host.run("cp", ["--sparse=always", "--reflink=auto", "--", image, partial], { timeoutMs: COPY_TIMEOUT_MS });
   }
   await host.run("truncate", ["-s", String(sizeBytes), "--", partial], { timeoutMs: TIMEOUT_MS });
@@ -47,6 +32,32 @@ export async function ensureDiskFile(
   await host.run("mv", ["-n", "-T", "--", partial, disk], { timeoutMs: TIMEOUT_MS });
   await host.run("sync", ["--", directory], { timeoutMs: TIMEOUT_MS });
   return disk;
+}
+
+/** Checks what a new disk is made from. @throws QuorateError InvalidSize, ImageMissing, ImageTooLarge */
+export async function requireFit(
+  host: Host,
+  disk: string,
+  sizeBytes: number,
+  image: string | undefined,
+): Promise<void> {
+  if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 512 || sizeBytes % 512 !== 0) {
+    throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
+  }
+  if (image === undefined) return;
+  const imageBytes = await fileSize(host, image);
+  if (imageBytes === undefined) {
+    throw new QuorateError(
+      "ImageMissing",
+      `image ${image} is not on this host; put it there or correct the guest's image`,
+    );
+  }
+  if (imageBytes > sizeBytes) {
+    throw new QuorateError(
+      "ImageTooLarge",
+      `image ${image} has ${imageBytes} bytes, the volume ${sizeBytes}; enlarge the volume`,
+    );
+  }
 }
 
 /** Gives a disk the content of another file, at once or not at all. No guest may have the disk open: it would write into the old file. */

@@ -3,6 +3,12 @@ import type { JobId, VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Version } from "./version.ts";
 
+/**
+ * What not every storage can do. `Resume`: go on with a stream that was cut. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
+ * receive blocks as they are stored. `Raw`: the same for encrypted ones.
+ */
+export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw";
+
 /** The state of one volume on one node. `versions` are in the order of their creation on this node. */
 export interface VolumeState {
   readonly id: VolumeId;
@@ -23,10 +29,16 @@ export interface VolumeState {
    */
   readonly tookOverAt?: number;
   readonly referencedBytes?: number;
-  /** The storage encrypts the volume. Data that are sent from it are not encrypted. */
+  /** The storage encrypts the volume. Only a raw stream of it is encrypted. */
   readonly encrypted?: true;
   /** Bytes written after the newest version, where the storage can say. */
   readonly writtenBytes?: number;
+  /** Each is an `Ability`, or one of a later release. Absent: none. */
+  readonly abilities?: readonly string[];
+  /** Those of the guest's jobs. */
+  readonly cursors?: readonly Version[];
+  /** A stream that was cut. Nothing of it is visible. With the token, the source can send the rest. */
+  readonly partial?: { readonly from?: string; readonly to: string; readonly token: string };
 }
 
 /** A volume on the storage, of any guest. */
@@ -63,7 +75,7 @@ export interface StorageDriver {
   /**
    * Prepares the volume for its guest on this node: mounted, writable and no longer a replica. A replica first gets the marks of
    * `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets the uid of the Guest object.
-   * Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`.
+   * Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
    */
   activate(id: VolumeId, guest?: string): Promise<{ path: string }>;
 

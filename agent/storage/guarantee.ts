@@ -7,11 +7,12 @@ import { ANY_NODE, type CopyMark, type Version } from "./version.ts";
  * Decides which versions of a volume are kept, where, and for which node. Runs report their steps here, and drivers store the result.
  *
  * The guarantee: any two copies of a volume have a common version. So from whichever copy the guest continues, the others can be updated with a
- * difference. There are two means:
+ * difference. There are three means:
  *
  * - a **mark** on a version names the nodes whose newest copy it is. Every node stores marks, and the source tells them with each run. A marked
  *   version is removed nowhere, and is sent to those that lack it.
  * - a **hold** of a job protects a version while the job needs it.
+ * - a **cursor** of a job on the source is the base when somebody has destroyed the version all the same.
  */
 
 /** Other nodes that may become targets later. */
@@ -115,12 +116,19 @@ export class Guarantee {
     await storage.hold(volume, job, [name]);
   }
 
-  /** Before a stream begins. @param isLast it ends with the version that the run is about */
-  async sends({ from, to }: Step, isLast: boolean): Promise<void> {
-    // From the first stream on, the target may have a copy, even if this run fails.
-    if (from === undefined) await this.#mark({ id: to.id });
-    // The answer may get lost. Then nobody knows whether the version has arrived, and it must not be removed.
-    else if (isLast) await this.#mark({ id: to.id, also: true });
+  /**
+   * The run has made its version. From now on the target may get it at any time, and the answer may get lost. So it is marked at once: a run of
+   * another job that begins meanwhile then takes it along. Marks of failed runs on versions after the base end here, as those never arrived.
+   */
+  async begins({ versions }: VolumeState, base: Version | undefined, steps: readonly Step[]): Promise<void> {
+    const { storage, volume, target: node } = this.#run;
+    const had = versions.filter(
+      ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
+    );
+    const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
+    // The first stream stays possible, so that it can be resumed.
+    const mayHave = [...had, ...own.slice(0, 1), ...own.slice(-1)];
+    await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
 
   /** The marks for the target: the base of each other node, and the new version for this node. */
@@ -140,7 +148,8 @@ export class Guarantee {
 
   /** The target's own list contains the version. */
   async arrived({ id }: Version): Promise<void> {
-    await this.#mark({ id });
+    const { storage, volume, target } = this.#run;
+    await storage.mark(volume, [{ node: target, id }]);
   }
 
   /**
@@ -152,16 +161,34 @@ export class Guarantee {
     const borrowed = versions.filter(
       (version) => version.job !== job && (version.id === base?.id || (version.job !== undefined && version.holds > 1)),
     );
-    if (borrowed.length === 0) return;
-    await storage.release(
-      volume,
-      job,
-      borrowed.map(({ name }) => name),
-    );
+    if (borrowed.length > 0)
+      await storage.release(
+        volume,
+        job,
+        borrowed.map(({ name }) => name),
+      );
   }
 
-  async #mark(mark: Omit<CopyMark, "node">): Promise<void> {
-    const { storage, volume, target } = this.#run;
-    await storage.mark(volume, [{ node: target, ...mark }]);
+  /** Releases what this job, or one that is gone, still holds of these versions. @param jobs those of the guest; absent: not known */
+  async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
+    const { storage, volume, job: own } = this.#run;
+    if (names.length === 0) return;
+    for (const { name, job } of (await storage.holdsOn?.(volume, names)) ?? [])
+      if (job === own || jobs?.includes(job) === false) await storage.release(volume, job, [name]);
+  }
+
+  /** The job's only cursor is at the version that has arrived. Those of jobs that are gone are removed. */
+  async moveCursor(
+    { abilities, cursors = [] }: VolumeState,
+    to: Version,
+    jobs: readonly JobId[] | undefined,
+  ): Promise<void> {
+    const { storage, volume, job: own } = this.#run;
+    if (!abilities?.includes("Cursors")) return;
+    await storage.moveCursor?.(
+      volume,
+      to,
+      cursors.filter(({ job = "" }) => job === own || jobs?.includes(job) === false),
+    );
   }
 }

@@ -21,7 +21,7 @@ export interface BranchName {
   readonly keptAt: number;
 }
 
-/** Paths of read-only disk files on the host. */
+/** Paths of read-only disks on the host. */
 export interface OpenBranch {
   readonly path: string;
   /** The disk as it was when the branch parted from the volume. Absent: that is not known any more. */
@@ -34,8 +34,10 @@ export interface KeptBranches {
   list(): Promise<KeptBranch[]>;
   /** The size of the pool, used and free. */
   poolBytes(): Promise<number>;
-  /** Keeps the present content of a guest's own disk as a branch. The volume stays as it is. */
-  keep(id: VolumeId, wallMs: number): Promise<void>;
+  /** Gives a guest's own, active disk the content at the path `source`, at once or not at all. Its present content becomes a branch. */
+  replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
+  /** Makes a branch of a copy's newest version, for a person to look at. The copy stays as it is. Errors: `DataMissing`. */
+  show(id: VolumeId, wallMs: number): Promise<void>;
   open(name: string): Promise<OpenBranch>;
   /** Errors: `Locked`, while somebody uses it. */
   close(name: string): Promise<void>;

@@ -1,6 +1,6 @@
 import type { QuorateError } from "../../errors.ts";
 import type { JobId, VolumeId } from "./names.ts";
-import type { CopyMark, VersionRef } from "./version.ts";
+import type { CopyMark, Version, VersionRef } from "./version.ts";
 
 /** A command and its arguments: never a shell string. */
 export interface Command {
@@ -12,12 +12,24 @@ export interface Command {
 export interface Step {
   readonly from?: VersionRef;
   readonly to: VersionRef;
+  /** Both sides have this `Ability`. */
+  readonly form?: "Compressed" | "Raw";
+  /** Only the rest of the target's `partial` is sent. The token comes from there, so `send` does not trust it. */
+  readonly resumeToken?: string;
+  /** No job made `to`, and the user wants it sent. */
+  readonly isForeign?: true;
+  /** See `StreamOf`. */
+  readonly removesEmpty?: true;
 }
 
 /** A step for its receiver. It has only ids, because the names are in the stream. */
 export interface StreamOf {
   readonly from?: string;
   readonly to: string;
+  /** It is the rest of the volume's `partial`. Without this, the `partial` is dropped. */
+  readonly resumes?: true;
+  /** Versions that others made of a copy after `from` are removed first, if they are known to equal it. */
+  readonly removesEmpty?: true;
 }
 
 /** What a volume must record after a stream has arrived. */
@@ -47,7 +59,7 @@ export interface Receiving {
    * the `Arrival`. A whole volume gets its final name only after that.
    */
   commit(arrival: Arrival): Promise<void>;
-  /** Removes an incomplete whole volume. An incomplete difference has changed nothing. */
+  /** Removes what has arrived, unless it can be resumed. */
   discard(): Promise<void>;
 }
 
@@ -68,8 +80,20 @@ export interface ReplicationStorage {
    */
   receive(id: VolumeId, stream: StreamOf): Promise<Receiving>;
 
-  /** Stores these marks, as `marked` (`guarantee.ts`) combines them with the present ones. */
-  mark(id: VolumeId, marks: readonly CopyMark[]): Promise<void>;
+  /**
+   * Stores these marks, as `marked` (`guarantee.ts`) combines them with the present ones.
+   * @param versions as they are now, if the caller knows. That may save a listing
+   */
+  mark(id: VolumeId, marks: readonly CopyMark[], versions?: readonly Version[]): Promise<void>;
+
+  /**
+   * Makes a cursor at `to`, and only then removes the `old` ones. A cursor takes no space, and is a base for differences even after somebody has
+   * destroyed its version. Only with the ability `Cursors`. Errors: `NameTaken`.
+   */
+  moveCursor?(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void>;
+
+  /** The holds of jobs on these versions, as far as the storage can say. */
+  holdsOn?(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]>;
 
   /** Holds these versions for the job, whoever made them. Repeated holds of one job count once. */
   hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void>;

@@ -16,12 +16,16 @@ export interface Version {
   readonly createdAt: number;
   /** How many holds keep it, ours included. */
   readonly holds: number;
+  /** Bytes written between the version before and this one, where the storage can say. */
+  readonly writtenBytes?: number;
+  /** Only a cursor is left of it: see `ReplicationStorage.moveCursor`. */
+  readonly isCursor?: true;
   /** The nodes whose newest copy this is, as far as this node knows: see `guarantee.ts`. Absent: none. */
   readonly newestOn?: readonly string[];
 }
 
 /** Refers to a version. The id decides, and the name must match. */
-export type VersionRef = Pick<Version, "id" | "name">;
+export type VersionRef = Pick<Version, "id" | "name" | "isCursor">;
 
 /** Stands for any node. It is never the name of a node. */
 export const ANY_NODE = "*";

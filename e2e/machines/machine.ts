@@ -224,6 +224,15 @@ export class Machine {
     await this.untilUp();
   }
 
+  /** Resets the machine without warning, and returns when it takes commands again. */
+  async cutPower(): Promise<void> {
+    const { control } = this.#parts;
+    await control.ask("set-action", { reboot: "reset" });
+    await control.ask("system_reset");
+    await this.untilUp();
+    await control.ask("set-action", { reboot: "shutdown" });
+  }
+
   /**
    * Lets something happen to the machine, and waits for its next reset, whatever causes that.
    * @returns how many milliseconds later it was reset, or undefined if it was not within the limit

@@ -7,15 +7,17 @@ const SERVER = "exec /usr/sbin/sshd -i -f /dev/null -o MaxSessions=100 <>/dev/vi
 
 /**
  * Opens ssh to a machine, over a serial line. Its guest agent is too slow for many commands, and has no streams. It ends with the machine.
- * @returns what turns a command of the machine into the arguments of `ssh`
+ * @returns the arguments of `ssh` before a line for the machine's shell
  */
-export async function openSsh(machine: Machine): Promise<(command: readonly string[]) => string[]> {
+export async function openSsh(machine: Machine): Promise<string[]> {
   const [key, control] = [`${machine.line}.key`, `${machine.line}.ssh`];
-  await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
+  const shared = ["-F", "/dev/null", "-o", "LogLevel=ERROR", "-S", control];
+  // After a reset of the machine, the old connection still has the line.
+  if (existsSync(control)) await run(["ssh", ...shared, "-O", "exit", "machine"]);
+  if (!existsSync(key)) await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
   // Bash would take longer to start than most commands.
   await machine.run(["sh", "-ec", "mkdir -p /run/sshd /root/.ssh; usermod -s /bin/sh root"]);
   await machine.write("/root/.ssh/authorized_keys", readFileSync(`${key}.pub`, "utf8"));
-  const shared = ["-F", "/dev/null", "-o", "LogLevel=ERROR", "-S", control];
   const options = [
     `ProxyCommand=socat - UNIX-CONNECT:${machine.line}`,
     "StrictHostKeyChecking=no",
@@ -27,6 +29,5 @@ export async function openSsh(machine: Machine): Promise<(command: readonly stri
   }).unref();
   await machine.run(["systemd-run", "sh", "-c", SERVER]);
   await waitFor(() => existsSync(control), 120_000, "ssh to the machine");
-  const quoted = (word: string) => `'${word.replaceAll("'", "'\\''")}'`;
-  return (command) => [...shared, "-o", "ProxyCommand=false", "root@machine", "exec", ...command.map(quoted)];
+  return [...shared, "-o", "ProxyCommand=false", "root@machine"];
 }

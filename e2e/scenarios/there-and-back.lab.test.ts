@@ -115,6 +115,19 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     for (const [disk, { records }] of kept) assert.deepEqual(await recordsIn(lab.host("n2"), disk), records);
   });
 
+  it("shows its copy to a person, and is replicated meanwhile", async () => {
+    const { lab, installed } = scene();
+    await installed.replicate(JOB);
+    const said = await installed.plugin("replication", "inspect", JOB);
+    assert.equal((await installed.replicate(JOB)).status?.lastRun?.full, false);
+    const shown = [...said.matchAll(/ is (\S+) on n1\n.* discard (\S+)/g)];
+    assert.equal(shown.length, 2, said);
+    for (const [, path = "", name = ""] of shown) {
+      assert.ok((await recordsIn(lab.host("n1"), path)).length > 0);
+      await points("discard", name);
+    }
+  });
+
   it("is replicated off corosync's link, over that when the other is dead, and in networks that are new", async () => {
     const { lab, installed } = scene();
     const [from, to] = [lab.host("n2"), lab.host("n1")];

@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import type { StorageDriver } from "../../storage/index.ts";
-import { startZfsFuseHost, until, type ZfsFuseHost, zfsFuseMissing } from "../../storage/testing/index.ts";
+import { type StorageHost, startZfsFuseHost, until, zfsFuseMissing } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
 import type { GuestDefinition, GuestStatus } from "../driver.ts";
 import { Guests } from "../guests.ts";
@@ -17,7 +17,7 @@ const FOLDER = "/run/quorate/guests/lab.web1";
 const images = newestImages();
 const skip = zfsFuseMissing() || missing();
 
-let zfs: ZfsFuseHost;
+let zfs: StorageHost;
 let host: ReturnType<typeof withPlayedSystemd>;
 let storage: StorageDriver;
 let guests: Guests;
@@ -41,7 +41,7 @@ before(async () => {
   if (skip) return;
   zfs = await startZfsFuseHost();
   host = withPlayedSystemd(zfs.host);
-  storage = openStorage(host, { name: "tank", type: "ZFS", dataset: zfs.dataset });
+  storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
   guests = new Guests({
     host,
     storage: (name) => (name === "tank" ? storage : undefined),

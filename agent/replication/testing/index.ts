@@ -1,9 +1,13 @@
+import assert from "node:assert/strict";
 import { systemClock } from "../../../clock.ts";
+import type { ClusterStorage } from "../../../crds/index.ts";
 import { processLog } from "../../../log.ts";
-import type { GuestVolume, StorageDriver, VolumeId } from "../../storage/index.ts";
-import { startZfsFuseHost, type ZfsFuseHost } from "../../storage/testing/index.ts";
+import type { GuestVolume, KeptBranch, StorageDriver, VolumeId } from "../../storage/index.ts";
+import type { StorageHost } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
+import { underTest } from "../../storage/testing/under-test.ts";
 import type { ReplicationParts } from "../index.ts";
+import type { ReplicationResult } from "../request.ts";
 import {
   startTransferServer,
   type TlsIdentity,
@@ -13,13 +17,14 @@ import {
 } from "../transfer/index.ts";
 import { testAuthority } from "../transfer/testing/index.ts";
 
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 600_000;
 
-/** A node with real ZFS that serves its volumes. */
+/** A node with a real storage that serves its volumes. */
 export interface TestNode {
   readonly name: string;
-  readonly zfs: ZfsFuseHost;
-  readonly storage: StorageDriver;
+  readonly machine: StorageHost;
+  /** May be replaced: see `configure`. */
+  storage: StorageDriver;
   readonly identity: TlsIdentity;
   readonly server: TransferServer;
   /** What it answers to peers; may be replaced. */
@@ -38,13 +43,13 @@ export class TestNodes implements AsyncDisposable {
     const authority = await testAuthority();
     const all: TestNode[] = [];
     for (const [name, poolBytes] of Object.entries(pools)) {
-      const zfs = await startZfsFuseHost({ poolBytes });
-      const storage = openStorage(zfs.host, { name: "tank", type: "ZFS", dataset: zfs.dataset });
+      const machine = await underTest.start(poolBytes);
+      const storage = openStorage(machine.host, underTest.storage);
       const identity = await authority.identity(name);
-      const answers = { verdict: (): Verdict => ({ allowed: true }) };
+      const answers = { storage, verdict: (): Verdict => ({ allowed: true }) };
       const server = await startTransferServer({
-        host: zfs.host,
-        storage: (wanted) => (wanted === "tank" ? storage : undefined),
+        host: machine.host,
+        storage: (wanted) => (wanted === "tank" ? answers.storage : undefined),
         identity,
         listen: { address: "127.0.0.1", port: 0 },
         isMember: () => true,
@@ -53,7 +58,7 @@ export class TestNodes implements AsyncDisposable {
         mayReceive: async () => answers.verdict(),
         log: Object.assign(processLog("test"), { level: "silent" }),
       });
-      all.push(Object.assign(answers, { name, zfs, storage, identity, server }));
+      all.push(Object.assign(answers, { name, machine, identity, server }));
     }
     return new TestNodes(all);
   }
@@ -76,7 +81,7 @@ export class TestNodes implements AsyncDisposable {
   /** What a run from one node to the other needs; nothing is recorded. */
   parts(from: TestNode, to: TestNode): ReplicationParts {
     return {
-      host: from.zfs.host,
+      host: from.machine.host,
       storage: (name) => (name === "tank" ? from.storage : undefined),
       target: this.client(from, to),
       quiesce: async () => async () => {},
@@ -86,9 +91,9 @@ export class TestNodes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const { server, zfs } of this.all) {
+    for (const { server, machine } of this.all) {
       await server.close();
-      await zfs[Symbol.asyncDispose]();
+      await machine[Symbol.asyncDispose]();
     }
   }
 }
@@ -129,12 +134,18 @@ export function volumeRef(volume: string, vmid = 100): GuestVolume & { guest: st
   return { storage: "tank", vmid, volume, guest: `u${vmid}` };
 }
 
-export function diskOf(id: VolumeId): string {
-  return `/run/pool/guests/vm-${id.vmid}-${id.volume}/disk.raw`;
+/** Gives the node's storage these settings, and no others. */
+export function configure(node: TestNode, settings: Partial<ClusterStorage>): void {
+  node.storage = openStorage(node.machine.host, { ...underTest.storage, ...settings });
+}
+
+export function diskOf({ vmid, volume }: VolumeId): string {
+  if (underTest.name === "zvol") return `/dev/zvol/tank/guests/vm-${vmid}-${volume}`;
+  return `/run/pool/guests/vm-${vmid}-${volume}/${underTest.name === "btrfs" ? "live/" : ""}disk.raw`;
 }
 
 export async function shell(node: TestNode, line: string): Promise<string> {
-  return (await node.zfs.host.run("sh", ["-c", line], { timeoutMs: TIMEOUT_MS })).stdout.trim();
+  return (await node.machine.host.run("sh", ["-c", line], { timeoutMs: TIMEOUT_MS })).stdout.trim();
 }
 
 /** Writes so many random MiB somewhere into the disk. */
@@ -145,24 +156,59 @@ export async function scribble(
 ): Promise<void> {
   await shell(
     node,
-    `dd if=/dev/urandom of=${diskOf(id)} bs=1M count=${mib} seek=${at} conv=notrunc status=none && sync -f ${diskOf(id)}`,
+    `dd if=/dev/urandom of=${diskOf(id)} bs=1M count=${mib} seek=${at} conv=notrunc,nocreat,fsync status=none`,
   );
 }
 
-/** The checksum of the disk's content; a replica is mounted for it, read-only, and unmounted again. */
+/** The checksum of the disk's content. A copy is opened for it, read-only, and closed again. */
 export async function checksum(node: TestNode, id: VolumeId): Promise<string> {
-  const dataset = `${node.zfs.dataset}/vm-${id.vmid}-${id.volume}`;
-  const mounted = (await node.zfs.zfs("get", "-H", "-o", "value", "mounted", dataset)).trim() === "yes";
-  if (!mounted) await node.zfs.zfs("mount", dataset);
+  const disk = diskOf(id);
+  if ((await shell(node, `${underTest.name === "zvol" ? "udevadm settle;" : ""} ls ${disk} || true`)) !== "")
+    return sumOf(node, disk);
+  if (underTest.name === "btrfs")
+    return sumOf(node, disk.replace("live", `versions/${(await snapshots(node, id)).at(-1)}`));
+  const dataset = `tank/guests/vm-${id.vmid}-${id.volume}`;
+  const isZvol = underTest.name === "zvol";
+  await node.machine.zfs(...(isZvol ? ["set", "volmode=dev"] : ["mount"]), dataset);
   try {
-    return (await shell(node, `sha256sum ${diskOf(id)}`)).split(" ")[0] ?? "";
+    if (isZvol) await shell(node, `udevadm wait ${disk}`);
+    return await sumOf(node, disk);
   } finally {
-    if (!mounted) await node.zfs.zfs("unmount", dataset);
+    await node.machine.zfs(...(isZvol ? ["set", "volmode=none"] : ["unmount"]), dataset);
   }
+}
+
+async function sumOf(node: TestNode, path: string): Promise<string> {
+  return shell(node, `md5sum <${path}`);
+}
+
+/** The kept branches of a guest, the oldest first, with the checksums of their disks. */
+export async function keptOn(node: TestNode, vmid: number): Promise<(KeptBranch & { checksum: string })[]> {
+  const branches = node.storage.branches ?? assert.fail("it keeps none");
+  const found = [];
+  for (const branch of (await branches.list()).filter(({ volume }) => volume.vmid === vmid)) {
+    found.push({ ...branch, checksum: await sumOf(node, (await branches.open(branch.name)).path) });
+    await branches.close(branch.name);
+  }
+  return found.sort((a, b) => a.keptAt - b.keptAt);
 }
 
 /** The names of a volume's snapshots, in order, without the time. */
 export async function snapshots(node: TestNode, id: VolumeId): Promise<string[]> {
   const [state] = await node.storage.inspect([id]);
   return state?.versions.map(({ name }) => name) ?? [];
+}
+
+export function succeeded(result: ReplicationResult): Extract<ReplicationResult, { outcome: "Succeeded" }> {
+  assert.ok(
+    result.outcome === "Succeeded",
+    result.outcome === "Failed" ? `${result.reason}: ${result.message}\n${result.log.join("\n")}` : "",
+  );
+  return result;
+}
+
+export function failed(result: ReplicationResult, reason: string): Extract<ReplicationResult, { outcome: "Failed" }> {
+  assert.ok(result.outcome === "Failed", "the run should have failed");
+  assert.equal(result.reason, reason, `${result.message}\n${result.log.join("\n")}`);
+  return result;
 }

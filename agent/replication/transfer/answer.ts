@@ -95,10 +95,16 @@ export async function answer(
     case "roll-back":
       await exclusively(volume, receives, () => storage.rollBack(volume, job, request.to));
       return {};
+    case "set-aside":
     case "branch-off": {
+      if (request.op === "set-aside") await storageOf(volume, options).requireGuest(volume, request.volume.guest);
       const wallMs = (options.clock ?? systemClock).wallMs();
       // `mayReceive` has made sure of the last argument.
-      const kept = await exclusively(volume, receives, () => storage.branchOff(volume, job, request.to, wallMs, true));
+      const kept = await exclusively(volume, receives, () =>
+        request.op === "set-aside"
+          ? storage.setAside(volume, wallMs)
+          : storage.branchOff(volume, job, request.to, wallMs, true),
+      );
       options.log.warn(
         { volume: volumeName(volume), job, kept },
         "the disk here had data that the source lacks: they are kept beside it",

@@ -62,7 +62,12 @@ export class TransferClient implements ReplicationTarget {
       op: "receive",
       job,
       volume,
-      stream: { to: step.to.id, ...(step.from === undefined ? {} : { from: step.from.id }) },
+      stream: {
+        to: step.to.id,
+        ...(step.from === undefined ? {} : { from: step.from.id }),
+        ...(step.resumeToken === undefined ? {} : { resumes: true }),
+        ...(step.removesEmpty ? { removesEmpty: true } : {}),
+      },
       ...(marks === undefined ? {} : { marks }),
       ...(this.#peer.isInsecure === true ? { plain: true } : {}),
     };
@@ -90,6 +95,10 @@ export class TransferClient implements ReplicationTarget {
 
   async branchOff(job: JobId, volume: GuestVolume, to: VersionRef): Promise<string> {
     return (await this.#ask({ op: "branch-off", job, volume, to: refOf(to) })).kept;
+  }
+
+  async setAside(job: JobId, volume: GuestVolume): Promise<string> {
+    return (await this.#ask({ op: "set-aside", job, volume })).kept;
   }
 
   async remove(job: JobId, volume: GuestVolume): Promise<void> {

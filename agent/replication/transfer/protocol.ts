@@ -38,7 +38,12 @@ const REQUESTS = {
     job: text,
     volume,
     /** Announces a stream: its last version and its base. Without a base, the whole volume is sent. */
-    stream: record({ to: versionId, from: optional(versionId) }),
+    stream: record({
+      to: versionId,
+      from: optional(versionId),
+      resumes: optional(only(true)),
+      removesEmpty: optional(only(true)),
+    }),
     marks: optional(list(mark)),
     /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
     plain: optional(only(true)),
@@ -46,6 +51,7 @@ const REQUESTS = {
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
   "branch-off": record({ job: text, volume, to: versionRef }),
+  "set-aside": record({ job: text, volume }),
   remove: record({ job: text, volume }),
 };
 
@@ -68,6 +74,8 @@ const state = record({
   referencedBytes: optional(number),
   encrypted: optional(only(true)),
   writtenBytes: optional(number),
+  abilities: optional(list(text)),
+  partial: optional(record({ from: optional(versionId), to: versionId, token: text })),
 });
 
 /** The results of the requests. */
@@ -77,6 +85,7 @@ const RESULTS = {
   discard: record({ kept: list(text) }),
   "roll-back": record({}),
   "branch-off": record({ kept: text }),
+  "set-aside": record({ kept: text }),
   remove: record({}),
 };
 

@@ -95,6 +95,8 @@ function writeRequest(request: Request): object {
     case "roll-back":
     case "branch-off":
       return { op: request.op, ...common, snapshot: refOf(request.to) };
+    case "set-aside":
+      return { op: request.op, ...common };
     case "remove":
       return { op: "destroy-replica", ...common };
   }

@@ -7,7 +7,7 @@
  *       base/disk.raw      the content from which the volume went on
  *       versions/NAME/     the versions in between
  */
-import { DISK_FILE, fileSize } from "../disk-file.ts";
+import { DISK_FILE, fileSize, replaceDiskFile } from "../disk-file.ts";
 import {
   branchName,
   checkedBranch,
@@ -89,10 +89,20 @@ export class BtrfsKept implements KeptBranches {
     return this.#btrfs.requireFileSystem(this.#path);
   }
 
-  async keep(id: VolumeId, wallMs: number): Promise<void> {
+  async replace(id: VolumeId, source: string, wallMs: number): Promise<void> {
     const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
     const record = await volume.require();
     await this.make(volume, record, record.versions.at(-1), wallMs, "Replaced");
+    await replaceDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, source);
+  }
+
+  async show(id: VolumeId, wallMs: number): Promise<void> {
+    const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
+    // As a change, so that no run removes the version meanwhile.
+    await volume.change(async (record) => {
+      await this.make(volume, record, record.versions.at(-1), wallMs, "Inspected");
+      return record;
+    });
   }
 
   async open(name: string): Promise<OpenBranch> {

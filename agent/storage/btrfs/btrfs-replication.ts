@@ -64,6 +64,11 @@ export class BtrfsReplication implements ReplicationStorage {
     return this.#changeHolds(id, names, (heldBy) => heldBy.filter((holder) => holder !== job));
   }
 
+  async holdsOn(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]> {
+    const { versions } = await this.#volume(id).require();
+    return versions.flatMap(({ name, heldBy }) => (names.includes(name) ? heldBy.map((job) => ({ name, job })) : []));
+  }
+
   async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
     for (const { name } of refs) checkedMaker(id, name);
     const unwanted = new Map(refs.map((ref) => [ref.name, ref.id]));

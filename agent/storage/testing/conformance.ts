@@ -62,7 +62,7 @@ function volumes(on: () => StoragesUnderTest): void {
     const { here, host } = on();
     const root = volumeOf(101);
     const { path } = await here.ensureVolume(root, { sizeBytes: MIB, guest: root.guest });
-    assert.equal((await sh(host, `stat -c %s '${path}'`)).trim(), String(MIB));
+    assert.equal((await sh(host, `wc -c <'${path}'`)).trim(), String(MIB));
     await scribble(host, path, "precious");
     assert.deepEqual(await here.ensureVolume(root, { sizeBytes: 2 * MIB, guest: root.guest }), { path });
     assert.deepEqual(await here.activate(root, root.guest), { path });
@@ -301,11 +301,26 @@ function branches(on: () => StoragesUnderTest): void {
     assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
   });
 
+  it("shows a copy as it was, while the copy goes on", async () => {
+    const { here, there, host } = on();
+    const back = { ...on(), here: there, there: here };
+    const { root, path } = await made(back, 134);
+    const from = await snapshot(there, root, 1);
+    await carry(back, root, { to: from });
+    await kept().show(root, KEPT_AT);
+    const [{ name, cause } = assert.fail("none")] = await keptOf(134);
+    const open = await kept().open(name);
+    await scribble(host, path, "other");
+    await carry(back, root, { from, to: await snapshot(there, root, 2) });
+    assert.deepEqual([cause, await read(host, open.path, 5)], ["Inspected", "first"]);
+  });
+
   it("keeps a disk that is about to be replaced, and destroys no volume", async () => {
     const { here, host } = on();
-    const { root, path } = await made(on(), 132);
-    await kept().keep(root, KEPT_AT);
+    const { root } = await made(on(), 132);
+    const { path } = await made(on(), 133);
     await scribble(host, path, "other");
+    await kept().replace(root, path, KEPT_AT);
     const [{ name, cause, guest } = assert.fail("none")] = await keptOf(132);
     assert.deepEqual(
       [cause, guest, await read(host, (await kept().open(name)).path, 5)],

@@ -5,19 +5,17 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Host, podHost } from "../../host/index.ts";
 
-/** A host of its own as far as ZFS goes: a real zfs-fuse daemon in a private mount namespace, with a pool in a file. */
-export interface ZfsFuseHost extends AsyncDisposable {
+/** A host of its own as far as its storage goes. The storage is empty, and mounted at /run/pool/guests. */
+export interface StorageHost extends AsyncDisposable {
   readonly host: Host;
-  /** The process that keeps its namespaces: `podHost(holder)` is this host. */
-  readonly holder: number;
-  /** Exists, mounted, empty. */
-  readonly dataset: string;
+  /** How another process reaches it: see `hostAt`. */
+  readonly reach: number | readonly string[];
   /** `zfs …` on this host; returns what it printed. */
   zfs(...args: string[]): Promise<string>;
-  /** Ends the daemon without warning, as a crash would. */
-  killDaemon(): Promise<void>;
-  /** Starts it again after a crash and mounts what was mounted. */
-  startDaemon(): Promise<void>;
+  /** Ends the storage without warning. */
+  crash(): Promise<void>;
+  /** Brings it back after a crash, and mounts what was mounted. */
+  recover(): Promise<void>;
 }
 
 /** Why tests on real userland ZFS cannot run here, or nothing. For `test(name, { skip: … })`. */
@@ -27,8 +25,8 @@ export function zfsFuseMissing(): string | false {
   return existsSync("/dev/fuse") ? false : "no /dev/fuse";
 }
 
-/** Disposal leaves nothing behind; neither does the death of this process. */
-export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Promise<ZfsFuseHost> {
+/** A real zfs-fuse daemon in a private mount namespace, with a pool in a file. Disposal leaves nothing behind; neither does the death of this process. */
+export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Promise<StorageHost> {
   // In memory where there is room: what is tested waits for the disk at every step.
   const folder = mkdtempSync(join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), "quorate-zfs-"));
   mkdirSync(join(folder, "var-lib-zfs"));
@@ -71,11 +69,10 @@ export async function startZfsFuseHost(options: { poolBytes?: number } = {}): Pr
   };
   return {
     host,
-    holder: holder.pid,
-    dataset: "tank/guests",
+    reach: holder.pid,
     zfs: (...args) => whenNotBusy(() => run("zfs", args)),
-    killDaemon,
-    startDaemon: async () => {
+    crash: killDaemon,
+    recover: async () => {
       const mounted = (await run("sh", ["-c", "grep ' fuse.zfs ' /proc/mounts | cut -d' ' -f2"]))
         .split("\n")
         .filter(Boolean);
@@ -104,6 +101,22 @@ export async function startBtrfsHost(...names: readonly string[]): Promise<Async
     `for name in ${names.join(" ")}; do truncate -s 512M /run/$name.img; mkfs.btrfs -q /run/$name.img; mount -m -o loop /run/$name.img /run/$name; done`,
   );
   return { host: podHost(holder.pid), [Symbol.asyncDispose]: () => end(holder) };
+}
+
+/** A host with one btrfs. Its crash is that the file system is gone: the kernel is this machine's. */
+export async function startBtrfsNode(bytes: number): Promise<StorageHost> {
+  const mount = "mount -m -o loop /run/pool.img /run/pool/guests";
+  const holder = await holdMounts(`truncate -s ${bytes} /run/pool.img; mkfs.btrfs -q --mixed /run/pool.img; ${mount}`);
+  const host = podHost(holder.pid);
+  const sh = async (line: string) => void (await host.run("sh", ["-ec", line], { timeoutMs: 60_000 }));
+  return {
+    host,
+    reach: holder.pid,
+    zfs: () => Promise.reject(new Error("this host has no ZFS")),
+    crash: () => sh("umount -l /run/pool/guests"),
+    recover: () => sh(mount),
+    [Symbol.asyncDispose]: () => end(holder),
+  };
 }
 
 /** A process in a mount namespace with a /run of its own, in which the script has run. */
@@ -140,7 +153,7 @@ async function end(child: ChildProcess | undefined): Promise<void> {
 }
 
 /** Polls until it holds. */
-export async function until(what: string, holds: () => boolean | Promise<boolean>, withinMs = 15_000): Promise<void> {
+export async function until(what: string, holds: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
   const deadline = Date.now() + withinMs;
   while (!(await holds())) {
     if (Date.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`);

@@ -1,10 +1,13 @@
 import { QuorateError } from "../../../errors.ts";
-import type { StorageDriver, VolumeState } from "../driver.ts";
+import type { VolumeState } from "../driver.ts";
 import { checkedUid, type JobId, type VolumeId } from "../names.ts";
 import type { VersionRef } from "../version.ts";
-import { GUEST_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
+import { asOptions, GUEST_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
+import type { ZfsFormat } from "./zfs-formats.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { datasetOf, isKept, keptOf, STAGING, stagedOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { dropPartial } from "./zfs-resume.ts";
 import type { ZfsStaging } from "./zfs-staging.ts";
 
 /** Rolls copies back to an earlier snapshot, and keeps the later snapshots beside them. */
@@ -13,20 +16,16 @@ export class ZfsBranches {
   readonly #holds: ZfsHolds;
   readonly #staging: ZfsStaging;
   readonly #dataset: string;
-  readonly #volumes: Pick<StorageDriver, "deactivate">;
+  readonly #format: ZfsFormat;
+  readonly #keys: ZfsParts["keys"];
 
-  constructor(parts: {
-    readonly zfs: ZfsCli;
-    readonly holds: ZfsHolds;
-    readonly staging: ZfsStaging;
-    readonly dataset: string;
-    readonly volumes: Pick<StorageDriver, "deactivate">;
-  }) {
+  constructor(parts: ZfsParts) {
     this.#zfs = parts.zfs;
     this.#holds = parts.holds;
     this.#staging = parts.staging;
     this.#dataset = parts.dataset;
-    this.#volumes = parts.volumes;
+    this.#format = parts.format;
+    this.#keys = parts.keys;
   }
 
   /**
@@ -36,14 +35,21 @@ export class ZfsBranches {
   async branchOff(id: VolumeId, job: JobId, state: VolumeState, to: VersionRef, wallMs: number): Promise<string> {
     const dataset = datasetOf(this.#dataset, id);
     const base = requireVersion(dataset, state, to);
+    if (state.encrypted) await this.#keys.load(await this.#zfs.own(dataset));
     const staged = await this.#staging.prepare(id);
-    const local = ["-o", "canmount=noauto", "-o", "readonly=on", "-o", `${REPLICA_PROPERTY}=${job}`];
+    const local = asOptions({ ...this.#format.atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
     // An administrator must be able to remove the old copy, so it must have none of our holds. They are released before it is set aside, because
     // nothing revisits it later.
     const beyond = state.versions.filter(({ order }) => order > base.order);
     await this.#holds.releaseAll(beyond.map(({ name, holds }) => ({ snapshot: `${dataset}@${name}`, holds })));
+    return this.swap(id, wallMs);
+  }
+
+  /** Puts the staged clone of a volume in its place, with its history. @returns the name under which the volume is kept */
+  async swap(id: VolumeId, wallMs: number): Promise<string> {
+    const [dataset, staged] = [datasetOf(this.#dataset, id), stagedOf(this.#dataset, id)];
     const kept = await this.setAside(id, wallMs);
     await this.#zfs.change("promote", staged);
     await this.#zfs.change("rename", staged, dataset);
@@ -52,8 +58,11 @@ export class ZfsBranches {
 
   async setAside(id: VolumeId, wallMs: number): Promise<string> {
     const kept = keptOf(this.#dataset, id, wallMs);
-    await this.#volumes.deactivate(id);
-    await this.#zfs.change("rename", datasetOf(this.#dataset, id), kept);
+    const dataset = datasetOf(this.#dataset, id);
+    const own = await this.#zfs.own(dataset);
+    if (own !== undefined) await this.#format.close(dataset, own);
+    await dropPartial(this.#zfs, dataset, own);
+    await this.#zfs.change("rename", dataset, kept);
     return kept;
   }
 

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { classify, QuorateError, type Reason } from "../../../errors.ts";
 import { CommandError, type Host, type RunResult } from "../../host/index.ts";
+import type { Ability } from "../driver.ts";
 
 const QUERY_TIMEOUT_MS = 30_000;
 const CHANGE_TIMEOUT_MS = 60_000;
@@ -22,6 +23,19 @@ export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
 /** On a kept branch: it was the guest's disk until a person put another branch in its place. */
 export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
+/** On a kept branch: it was made for a person to look at a copy. */
+export const INSPECTED_PROPERTY = "dev.quorate:inspected";
+/** `false` asks snapshot tools to leave a dataset alone. */
+export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
+
+/** The features of a pool that each ability needs: see zpool-features(7). */
+const POOL_FEATURES: Readonly<Record<Ability, readonly string[]>> = {
+  Resume: ["extensible_dataset"],
+  Cursors: ["bookmarks"],
+  Compressed: ["lz4_compress", "zstd_compress", "large_blocks"],
+  Raw: ["encryption", "bookmark_v2"],
+};
+
 /** What this host's ZFS can do beyond pool version 23. */
 export interface ZfsFeatures {
   /** One `zfs snapshot` of many datasets is one transaction. */
@@ -36,9 +50,18 @@ export type Properties = ReadonlyMap<
   { readonly value: string; readonly local: boolean; readonly received?: boolean }
 >;
 
+/** Values for properties, by their names. */
+export type Settings = Readonly<Record<string, string>>;
+
+/** As arguments of `zfs create`, `clone` and `receive`. */
+export function asOptions(settings: Settings): string[] {
+  return Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
+}
+
 /** `zfs` of one host. Every failure is a QuorateError with a reason that says what to do. */
 export class ZfsCli {
   static readonly #features = new WeakMap<Host, Promise<ZfsFeatures>>();
+  static readonly #abilities = new WeakMap<Host, Map<string, readonly Ability[]>>();
   readonly #host: Host;
 
   constructor(host: Host) {
@@ -47,7 +70,7 @@ export class ZfsCli {
 
   /**
    * Changes something. Userland ZFS notices the end of a use only some moments after its process has ended, so there a busy dataset is tried
-   * again. So is an unmount everywhere.
+   * again. So is an unmount everywhere, and the end of a dataset: udev opens each new device for a moment.
    */
   async change(...args: string[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
@@ -56,10 +79,53 @@ export class ZfsCli {
         return;
       } catch (error) {
         if (attempt === BUSY_ATTEMPTS || !BUSY.test(classify(error).message)) throw error;
-        if (args[0] !== "unmount" && (await this.features()).openZfs) throw error;
+        const mayPass = args[0] === "unmount" || args[1] === "-r";
+        if (!mayPass && (await this.features()).openZfs) throw error;
       }
       await delay(BUSY_PAUSE_MS);
     }
+  }
+
+  /** Sets those of the properties that the dataset does not have as its own yet. */
+  async set(dataset: string, has: Properties | undefined, wanted: Settings): Promise<void> {
+    const words = Object.entries(wanted)
+      .filter(
+        ([name, value]) => has?.get(name)?.value !== value || (name.includes(":") && has.get(name)?.local !== true),
+      )
+      .map(([name, value]) => `${name}=${value}`);
+    if (words.length > 1 && (await this.features()).openZfs) await this.change("set", ...words, dataset);
+    else for (const word of words) await this.change("set", word, dataset);
+  }
+
+  /** What the pool of this dataset can do. Asked once: a pool never loses a feature. */
+  async abilities(dataset: string): Promise<readonly Ability[]> {
+    if (!(await this.features()).openZfs) return [];
+    const [pool = ""] = dataset.split("/");
+    const pools = ZfsCli.#abilities.get(this.#host) ?? new Map<string, readonly Ability[]>();
+    const known = pools.get(pool);
+    if (known !== undefined) return known;
+    const { stdout } = await this.#run(
+      ["get", "-H", "-o", "property,value", "all", pool],
+      QUERY_TIMEOUT_MS,
+      [0],
+      "zpool",
+    );
+    const enabled = [...stdout.matchAll(/^feature@(\w+)\t(?:enabled|active)$/gm)].map(([, feature]) => feature);
+    const found = (Object.keys(POOL_FEATURES) as Ability[]).filter((ability) =>
+      POOL_FEATURES[ability].every((feature) => enabled.includes(feature)),
+    );
+    ZfsCli.#abilities.set(this.#host, pools.set(pool, found));
+    return found;
+  }
+
+  /** The holds on these snapshots. Userland ZFS lacks the program that tells them. */
+  async holds(snapshots: readonly string[]): Promise<{ snapshot: string; tag: string }[]> {
+    if (snapshots.length === 0 || !(await this.features()).openZfs) return [];
+    const { stdout } = await this.#run(["holds", "-H", ...snapshots], QUERY_TIMEOUT_MS);
+    return [...stdout.matchAll(/^([^\t\n]+)\t([^\t\n]+)\t/gm)].map(([, snapshot = "", tag = ""]) => ({
+      snapshot,
+      tag,
+    }));
   }
 
   /** Determined once for each host. A failure (the daemon is down) is not cached. */
@@ -97,7 +163,25 @@ export class ZfsCli {
    * Exact properties of those of these datasets that exist, and of their snapshots, in one command. Not `zfs list`: pool
    * version 23 prints GUIDs there rounded to three digits.
    */
-  async properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
+  properties(datasets: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
+    return this.#get(["-r", "-d", "1"], datasets, more);
+  }
+
+  /** As `properties`, of these datasets or snapshots alone. That costs the same however many snapshots there are. */
+  propertiesOnlyOf(names: readonly string[]): Promise<Map<string, Properties>> {
+    return this.#get([], names, []);
+  }
+
+  /** Of one dataset. Undefined: there is none. */
+  async own(dataset: string): Promise<Properties | undefined> {
+    return (await this.propertiesOnlyOf([dataset])).get(dataset);
+  }
+
+  async #get(
+    depth: readonly string[],
+    datasets: readonly string[],
+    more: readonly string[],
+  ): Promise<Map<string, Properties>> {
     if (datasets.length === 0) return new Map();
     const { openZfs } = await this.features();
     const wanted = [
@@ -106,10 +190,11 @@ export class ZfsCli {
       GUEST_PROPERTY,
       NEWEST_ON_PROPERTY,
       TOOK_OVER_PROPERTY,
+      AUTO_SNAPSHOT_PROPERTY,
       ...more,
-      ...(openZfs ? ["written", "encryption"] : []),
+      ...(openZfs ? ["volmode,receive_resume_token,encryptionroot,keystatus,written,encryption"] : []),
     ].join(",");
-    const args = ["get", "-H", "-p", "-r", "-d", "1", "-o", "name,property,value,source", wanted, ...datasets];
+    const args = ["get", "-H", "-p", ...depth, "-o", "name,property,value,source", wanted, ...datasets];
     const { stdout, stderr, exitCode } = await this.#run(args, QUERY_TIMEOUT_MS, [0, 1]);
     const complaints = stderr.split("\n").filter((line) => line.trim() !== "");
     // Exit code 1 may mean that ZFS did not look at all. Then a missing answer does not mean that the dataset is missing.
@@ -138,9 +223,14 @@ export class ZfsCli {
     throw new QuorateError("StorageFailed", `zfs version: ${stderr.slice(0, 200)}`);
   }
 
-  async #run(args: string[], timeoutMs: number, exitCodes: readonly number[] = [0]): Promise<RunResult> {
+  async #run(
+    args: string[],
+    timeoutMs: number,
+    exitCodes: readonly number[] = [0],
+    program = "zfs",
+  ): Promise<RunResult> {
     try {
-      return await this.#host.run("zfs", args, { timeoutMs, exitCodes, maxOutput: MAX_OUTPUT });
+      return await this.#host.run(program, args, { timeoutMs, exitCodes, maxOutput: MAX_OUTPUT });
     } catch (error) {
       throw zfsFailure(error);
     }
@@ -171,6 +261,11 @@ const FAILURES: readonly Failure[] = [
     next: "free space in the pool or enlarge it",
   },
   {
+    printed: /key (is )?not loaded|key must be loaded|key load error|key material|passphrase too/i,
+    reason: "KeyNotLoaded",
+    next: "put the same passphrase into the storage's keyFile on each host, or load the key with zfs load-key",
+  },
+  {
     printed: /has been modified/i,
     reason: "TargetModified",
     next: "the copy was written to after the last replication; nothing of it is overwritten",
@@ -185,6 +280,7 @@ const FAILURES: readonly Failure[] = [
     reason: "NameTaken",
     next: "a dataset of that name is there already; rename it or remove it by hand",
   },
+  { printed: /bookmark exists/i, reason: "NameTaken", next: "it is a bookmark of another snapshot, and is left alone" },
   {
     printed: /has dependent clones/i,
     reason: "Locked",
@@ -215,7 +311,7 @@ const FAILURES: readonly Failure[] = [
 /** Translates the output of ZFS into an error with one of our reasons. */
 export function zfsFailure(error: unknown): QuorateError {
   const known = classify(error);
-  const printed = (error instanceof CommandError ? error.stderr : known.message).replaceAll(/\s+/g, " ");
+  const printed = (error instanceof CommandError ? error.stderr : known.message).replaceAll(/[\s|]+/g, " ");
   const failure = FAILURES.find(
     (candidate) => candidate.printed.test(printed) || candidate.printed.test(known.message),
   );

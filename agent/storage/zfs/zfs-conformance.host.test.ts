@@ -1,14 +1,14 @@
 import { branchConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
-import { startZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
+import { anyZfs, underTest } from "../testing/under-test.ts";
 
 /** Two datasets of one pool, which know nothing of each other. */
 const open = async () => {
-  const { host, zfs, ...machine } = await startZfsFuseHost();
+  const { host, zfs, ...machine } = await underTest.start(2 ** 29);
   await zfs("create", "tank/others");
   const [here, there] = [
-    openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" }),
-    openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/others" }),
+    openStorage(host, { ...underTest.storage, dataset: "tank/guests" }),
+    openStorage(host, { ...underTest.storage, dataset: "tank/others" }),
   ] as const;
   return {
     host,
@@ -20,6 +20,6 @@ const open = async () => {
   };
 };
 
-storageConformance("ZFS", open, zfsFuseMissing());
-replicationConformance("ZFS", open, zfsFuseMissing());
-branchConformance("ZFS", open, zfsFuseMissing());
+storageConformance("ZFS", open, anyZfs.skip);
+replicationConformance("ZFS", open, anyZfs.skip);
+branchConformance("ZFS", open, anyZfs.skip);

@@ -18,6 +18,14 @@ export class ZfsHolds {
     await unless("no such tag", this.#zfs.change("release", tagOf(job), snapshot));
   }
 
+  /** The holds of jobs on these snapshots, where ZFS can say. */
+  async on(snapshots: readonly string[]): Promise<{ snapshot: string; job: JobId }[]> {
+    const all = await this.#zfs.holds(snapshots);
+    return all.flatMap(({ snapshot, tag }) =>
+      tag.startsWith(tagOf("")) ? [{ snapshot, job: tag.slice(tagOf("").length) }] : [],
+    );
+  }
+
   /**
    * Releases the holds of the jobs that made the snapshots, and of jobs that used other jobs' snapshots as a base. `zfs holds` is not used,
    * because userland ZFS lacks the program for it.

@@ -1,5 +1,5 @@
 import { QuorateError } from "../../../errors.ts";
-import { DISK_FILE } from "../disk-file.ts";
+import { replaceDiskFile } from "../disk-file.ts";
 import {
   branchName,
   checkedBranch,
@@ -9,21 +9,36 @@ import {
   parseBranchName,
 } from "../kept-branches.ts";
 import { checkedUid, makerOf, snapshotName, type VolumeId } from "../names.ts";
-import { GUEST_PROPERTY, type Properties, REPLACED_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
+import type { ZfsBranches } from "./zfs-branches.ts";
+import {
+  asOptions,
+  GUEST_PROPERTY,
+  INSPECTED_PROPERTY,
+  type Properties,
+  REPLACED_PROPERTY,
+  REPLICA_PROPERTY,
+  type Settings,
+  TOOK_OVER_PROPERTY,
+  type ZfsCli,
+} from "./zfs-cli.ts";
+import { fillZvol } from "./zfs-formats.ts";
 import { datasetOf, keptOf, STAGING } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
 import { requireNothingOfItsOwn } from "./zfs-stream.ts";
-
-const READ_ONLY = ["-o", "canmount=noauto", "-o", "readonly=on"];
 
 /** A kept branch is a read-only clone of a snapshot of its volume. While it is open, a second clone shows that snapshot. */
 export class ZfsKept implements KeptBranches {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
+  readonly #parts: ZfsParts;
+  readonly #branches: ZfsBranches;
 
-  constructor(zfs: ZfsCli, dataset: string) {
-    this.#zfs = zfs;
-    this.#dataset = dataset;
+  constructor(parts: ZfsParts, branches: ZfsBranches) {
+    this.#zfs = parts.zfs;
+    this.#dataset = parts.dataset;
+    this.#parts = parts;
+    this.#branches = branches;
   }
 
   async list(): Promise<KeptBranch[]> {
@@ -31,7 +46,7 @@ export class ZfsKept implements KeptBranches {
     const names = here.flatMap((dataset) => parseBranchName(dataset.slice(this.#dataset.length + 1)) ?? []);
     const known = await this.#zfs.properties(
       names.map(({ name }) => this.#of(name)),
-      ["used", REPLACED_PROPERTY],
+      ["used", REPLACED_PROPERTY, INSPECTED_PROPERTY],
     );
     return names.flatMap((branch) => {
       const dataset = this.#of(branch.name);
@@ -40,10 +55,11 @@ export class ZfsKept implements KeptBranches {
       const below = [...known.keys()].filter(
         (name) => name.startsWith(`${dataset}@`) || name.startsWith(`${dataset}/`),
       );
-      const hasForeignData = below.some((name) => makerOf(branch.volume, name.split("@")[1] ?? "") === undefined);
+      const foreign = below.filter((name) => makerOf(branch.volume, name.split("@")[1] ?? "") === undefined);
+      const cause = causeOf(own, foreign.length < below.length);
       // The data of a replaced disk are those of its snapshot, and the volume has none of them any more.
-      const bytes = Number(own.get(causeOf(own) === "Replaced" ? "referenced" : "used")?.value ?? 0);
-      return { ...branch, guest: localOf(own, GUEST_PROPERTY), cause: causeOf(own), bytes, hasForeignData };
+      const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
+      return { ...branch, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
     });
   }
 
@@ -51,15 +67,43 @@ export class ZfsKept implements KeptBranches {
     return this.#zfs.poolBytes(this.#dataset);
   }
 
-  async keep(id: VolumeId, wallMs: number): Promise<void> {
+  async replace(id: VolumeId, source: string, wallMs: number): Promise<void> {
+    const { host, format, staging } = this.#parts;
     const dataset = datasetOf(this.#dataset, id);
-    const { versions, guest } = stateOf(id, dataset, await this.#zfs.properties([dataset]));
+    const known = await this.#zfs.properties([dataset]);
+    const { versions, guest, tookOverAt } = stateOf(id, dataset, known);
     // No job has this id. So the next run after the end of the branch removes the snapshot.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
-    const marks = ["-o", `${REPLACED_PROPERTY}=yes`];
-    if (guest !== undefined) marks.push("-o", `${GUEST_PROPERTY}=${checkedUid(guest)}`);
     await this.#zfs.change("snapshot", snapshot);
-    await this.#zfs.change("clone", ...READ_ONLY, ...marks, snapshot, keptOf(this.#dataset, id, wallMs));
+    if (format.type === "filesystem") {
+      await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
+      return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
+    }
+    // A device has no file to rename. So a clone is written, and takes the volume's place when it is complete.
+    const staged = await staging.prepare(id);
+    const history = tookOverAt === undefined ? {} : { [TOOK_OVER_PROPERTY]: String(tookOverAt) };
+    await this.#zfs.change("clone", ...asOptions({ ...format.inUse, ...ofGuest(guest), ...history }), snapshot, staged);
+    await fillZvol(host, staged, source);
+    await this.#zfs.change("set", `${REPLACED_PROPERTY}=yes`, await this.#branches.swap(id, wallMs));
+  }
+
+  async show(id: VolumeId, wallMs: number): Promise<void> {
+    const dataset = datasetOf(this.#dataset, id);
+    const known = await this.#zfs.properties([dataset]);
+    const { versions, guest } = stateOf(id, dataset, known);
+    const newest = versions.findLast(({ job }) => job !== undefined);
+    if (newest === undefined) throw new QuorateError("DataMissing", `${dataset} has no replicated snapshot yet`);
+    await this.#parts.keys.load(known.get(dataset));
+    await this.#clone(id, `${dataset}@${newest.name}`, wallMs, { ...ofGuest(guest), [INSPECTED_PROPERTY]: "yes" });
+  }
+
+  async #clone(id: VolumeId, snapshot: string, wallMs: number, marks: Settings): Promise<void> {
+    await this.#zfs.change(
+      "clone",
+      ...asOptions({ ...this.#parts.format.atRest, ...marks }),
+      snapshot,
+      keptOf(this.#dataset, id, wallMs),
+    );
     // Userland ZFS mounts every new clone.
     await this.close(branchName(id, wallMs));
   }
@@ -70,16 +114,16 @@ export class ZfsKept implements KeptBranches {
     const origin = origins.get(this.#of(name));
     const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY])).get(this.#of(name));
     // A replaced disk equals its origin.
-    if (origin === undefined || own === undefined || causeOf(own) === "Replaced") return { path };
-    if (!origins.has(this.#baseOf(name))) await this.#zfs.change("clone", ...READ_ONLY, origin, this.#baseOf(name));
+    if (origin === undefined || own === undefined || localOf(own, REPLACED_PROPERTY) !== undefined) return { path };
+    if (!origins.has(this.#baseOf(name)))
+      await this.#zfs.change("clone", ...asOptions(this.#parts.format.atRest), origin, this.#baseOf(name));
     return { path, basePath: await this.#mount(this.#baseOf(name)) };
   }
 
   async close(name: string): Promise<void> {
     const both = [this.#of(name), this.#baseOf(name)];
-    const known = await this.#zfs.properties(both);
-    for (const dataset of both)
-      if (known.get(dataset)?.get("mounted")?.value === "yes") await this.#zfs.change("unmount", dataset);
+    const known = await this.#zfs.propertiesOnlyOf(both);
+    for (const [dataset, own] of known) await this.#parts.format.close(dataset, own);
     if (known.has(this.#baseOf(name))) await this.#zfs.change("destroy", "-r", this.#baseOf(name));
   }
 
@@ -100,9 +144,8 @@ export class ZfsKept implements KeptBranches {
     requireNothingOfItsOwn(dataset, known);
     const own = known.get(dataset);
     if (own === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
-    // Userland ZFS does not heed the property readonly when it mounts.
-    if (own.get("mounted")?.value !== "yes") await this.#zfs.change("mount", "-o", "ro", dataset);
-    return `${own.get("mountpoint")?.value}/${DISK_FILE}`;
+    await this.#parts.keys.load(own);
+    return this.#parts.format.open(dataset, own, "ReadOnly");
   }
 
   #of(name: string): string {
@@ -114,7 +157,14 @@ export class ZfsKept implements KeptBranches {
   }
 }
 
-function causeOf(properties: Properties): KeptBranch["cause"] {
+/** @param wasSentTo it has snapshots of jobs */
+function causeOf(properties: Properties, wasSentTo: boolean): KeptBranch["cause"] {
   if (localOf(properties, REPLACED_PROPERTY) !== undefined) return "Replaced";
-  return localOf(properties, REPLICA_PROPERTY) === undefined ? "NodeLost" : "NewerCopy";
+  if (localOf(properties, INSPECTED_PROPERTY) !== undefined) return "Inspected";
+  if (localOf(properties, REPLICA_PROPERTY) === undefined) return "NodeLost";
+  return wasSentTo ? "NewerCopy" : "CopyChanged";
+}
+
+function ofGuest(guest: string | undefined): Settings {
+  return guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) };
 }

@@ -1,31 +1,25 @@
-import { QuorateError } from "../../../errors.ts";
-import type { StorageDriver } from "../driver.ts";
-import { checkedJob, checkedUid, snapshotJob, type VolumeId } from "../names.ts";
+import { classify, QuorateError } from "../../../errors.ts";
+import { checkedJob, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
-import { GUEST_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
-import type { ZfsHolds } from "./zfs-holds.ts";
+import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
 import { markCommands } from "./zfs-marks.ts";
-import { datasetOf } from "./zfs-names.ts";
-import type { ZfsStaging } from "./zfs-staging.ts";
+import { datasetOf, stagedOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+import { dropPartial, partialOf } from "./zfs-resume.ts";
 import { versionsOf } from "./zfs-state.ts";
-import { requireNothingOfItsOwn, requireStreamOf, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
+import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
 /**
  * This host decides where a copy is mounted and what it may do, not the stream. Userland ZFS does not have these options. There only
  * `requireStreamOf` protects the host.
  */
-const LOCAL_ONLY = [
-  ...["-o", "canmount=noauto", "-o", "readonly=on"],
-  ...["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"].flatMap((property) => ["-x", property]),
-];
+const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"].flatMap((property) => [
+  "-x",
+  property,
+]);
 
-export interface ZfsReceiverParts {
-  readonly zfs: ZfsCli;
-  readonly dataset: string;
-  readonly volumes: Pick<StorageDriver, "inspect" | "deactivate">;
-  readonly holds: ZfsHolds;
-  readonly staging: ZfsStaging;
+interface ZfsReceiverParts extends ZfsParts {
   readonly branches: ZfsBranches;
 }
 
@@ -38,22 +32,34 @@ export class ZfsReceiver {
   }
 
   async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+    const { zfs, keys } = this.#parts;
     const isWhole = stream.from === undefined;
-    const into = isWhole ? await this.#prepareWhole(id) : await this.#prepareDifference(id);
-    const flags = (await this.#parts.zfs.features()).openZfs ? ["-u", ...LOCAL_ONLY] : [];
+    const into = isWhole ? await this.#prepareWhole(id, stream) : await this.#prepareDifference(id, stream);
     return {
-      command: { command: "zfs", args: ["receive", ...flags, into] },
+      command: { command: "zfs", args: ["receive", ...(await this.#flags(isWhole)), into] },
       headBytes: STREAM_HEAD_BYTES,
       check: (head) => requireStreamOf(stream, head),
       commit: async (arrival) => {
         await this.#finish(id, into, stream.to, arrival);
+        if (!isWhole) return;
         // The rename comes last. A volume with its final name is complete, held, read-only and marked.
-        if (isWhole) await this.#parts.zfs.change("rename", into, this.#of(id));
+        await zfs.change("rename", into, this.#of(id));
+        // A wrong key must show now, and not at the failover.
+        await keys.load(await zfs.own(this.#of(id)));
       },
       discard: async () => {
-        if (isWhole) await this.discard(id);
+        if (isWhole && partialOf(await zfs.own(into)) === undefined) await this.discard(id);
       },
     };
+  }
+
+  /** Each property costs a transaction, so a difference sets none. */
+  async #flags(isWhole: boolean): Promise<string[]> {
+    const { zfs, dataset, format } = this.#parts;
+    if (!(await zfs.features()).openZfs) return [];
+    const resumable = (await zfs.abilities(dataset)).includes("Resume") ? ["-s"] : [];
+    const local = [...asOptions(format.atRest), ...(format.type === "filesystem" ? LOCAL_ONLY : [])];
+    return ["-u", ...resumable, ...(isWhole ? local : [])];
   }
 
   /** Removes the remains of whole volumes that were not received completely. */
@@ -61,28 +67,51 @@ export class ZfsReceiver {
     return this.#parts.staging.discard(id);
   }
 
-  async #prepareDifference(id: VolumeId): Promise<string> {
-    if (!(await this.#exists(id)))
-      throw new QuorateError("DataMissing", `${this.#of(id)} is not here any more; the next run sends all of it`);
-    await this.#parts.volumes.deactivate(id);
-    return this.#of(id);
+  async #prepareDifference(id: VolumeId, stream: StreamOf): Promise<string> {
+    const { zfs, format, keys } = this.#parts;
+    const dataset = this.#of(id);
+    const own = await zfs.own(dataset);
+    if (own === undefined)
+      throw new QuorateError("DataMissing", `${dataset} is not here any more; the next run sends all of it`);
+    await keys.load(own);
+    await format.close(dataset, own);
+    if (stream.resumes) requirePartial(dataset, own, stream);
+    else await dropPartial(zfs, dataset, own);
+    if (stream.removesEmpty) await this.#removeEmpty(id, stream);
+    return dataset;
   }
 
-  async #prepareWhole(id: VolumeId): Promise<string> {
-    const exists = await this.#exists(id);
+  /** A snapshot without data of its own may still show those of the one before it. So this ends at the first that has any. */
+  async #removeEmpty(id: VolumeId, { from }: StreamOf): Promise<void> {
+    const [state] = await this.#parts.volumes.inspect([id]);
+    const base = state?.versions.find((version) => version.id === from);
+    if (state?.replicaOf === undefined || base === undefined) return;
+    for (const { name, job, writtenBytes } of state.versions.filter(({ order }) => order > base.order)) {
+      if (job !== undefined || writtenBytes !== 0) return;
+      await this.#parts.zfs.change("destroy", `${this.#of(id)}@${name}`).catch((error: unknown) => {
+        if (classify(error).reason !== "Locked") throw error;
+      });
+    }
+  }
+
+  async #prepareWhole(id: VolumeId, stream: StreamOf): Promise<string> {
+    const { zfs, dataset, staging } = this.#parts;
+    const exists = (await zfs.own(this.#of(id))) !== undefined;
     if (await this.#parts.branches.finishRename(id)) {
       const message = `${this.#of(id)} is back from an interrupted change; the next run goes on from it`;
       throw new QuorateError("Locked", message);
     }
     if (exists) throw new QuorateError("NameTaken", `${this.#of(id)} exists already; nothing is received over it`);
-    const staged = await this.#parts.staging.prepare(id);
+    const staged = stagedOf(dataset, id);
+    if (stream.resumes) requirePartial(staged, await zfs.own(staged), stream);
+    else await staging.prepare(id);
     await this.#parts.branches.letGo(id);
     return staged;
   }
 
   /** Turns the received dataset into the job's copy. */
   async #finish(id: VolumeId, dataset: string, to: string, { job, guest, marks = [] }: Arrival): Promise<void> {
-    const { zfs, holds } = this.#parts;
+    const { zfs, holds, format } = this.#parts;
     checkedJob(job, id.vmid);
     const properties = await zfs.properties([dataset]);
     const versions = versionsOf(id, dataset, properties);
@@ -92,26 +121,29 @@ export class ZfsReceiver {
       throw new QuorateError("StreamBroken", message);
     }
     requireNothingOfItsOwn(dataset, properties);
-    // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
-    await holds.hold(snapshotJob(received.name) ?? job, `${dataset}@${received.name}`);
-    for (const command of markCommands(dataset, versions, marks)) await zfs.change(...command);
     const own = properties.get(dataset);
-    if (own?.get("canmount")?.value !== "noauto") await zfs.change("set", "canmount=noauto", dataset);
-    if (own?.get("readonly")?.value !== "on") await zfs.change("set", "readonly=on", dataset);
-    const says = async (property: string, value: string) => {
-      const said = own?.get(property);
-      if (said?.value !== value || !said.local) await zfs.change("set", `${property}=${value}`, dataset);
-    };
-    await says(REPLICA_PROPERTY, job);
-    if (guest !== undefined) await says(GUEST_PROPERTY, checkedUid(guest));
-  }
-
-  async #exists(id: VolumeId): Promise<boolean> {
-    const [state] = await this.#parts.volumes.inspect([id]);
-    return state?.exists === true;
+    requireType(dataset, own, format.type);
+    // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
+    if (received.job !== undefined) await holds.hold(received.job, `${dataset}@${received.name}`);
+    for (const command of markCommands(dataset, versions, marks)) await zfs.change(...command);
+    await zfs.set(dataset, own, {
+      ...format.atRest,
+      [AUTO_SNAPSHOT_PROPERTY]: "false",
+      [REPLICA_PROPERTY]: job,
+      ...(guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) }),
+    });
   }
 
   #of(id: VolumeId): string {
     return datasetOf(this.#parts.dataset, id);
   }
+}
+
+function requirePartial(dataset: string, own: Properties | undefined, { from, to }: StreamOf): void {
+  const partial = partialOf(own);
+  if (partial?.to !== to || partial.from !== from)
+    throw new QuorateError(
+      "StreamBroken",
+      `${dataset} has no part of snapshot ${to} any more; it is sent from its beginning`,
+    );
 }

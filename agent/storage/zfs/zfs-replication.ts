@@ -2,36 +2,36 @@ import { classify, QuorateError } from "../../../errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
 import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
-import type { CopyMark, VersionRef } from "../version.ts";
-import { requireVersion, ZfsBranches } from "./zfs-branches.ts";
+import type { CopyMark, Version, VersionRef } from "../version.ts";
+import { requireVersion, type ZfsBranches } from "./zfs-branches.ts";
 import { type ZfsCli, zfsFailure } from "./zfs-cli.ts";
-import { ZfsHolds } from "./zfs-holds.ts";
+import type { ZfsHolds } from "./zfs-holds.ts";
 import { markCommands } from "./zfs-marks.ts";
 import { datasetOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
-import { ZfsStaging } from "./zfs-staging.ts";
+import { checkedToken, dropPartial } from "./zfs-resume.ts";
+import { versionsOf } from "./zfs-state.ts";
+
+/** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
+const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"] };
 
 /** Replication on ZFS. Never uses `-F`, so a receive fails rather than destroy anything. */
 export class ZfsReplication implements ReplicationStorage {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
-  readonly #volumes: Pick<StorageDriver, "inspect" | "deactivate">;
+  readonly #volumes: Pick<StorageDriver, "inspect">;
   readonly #holds: ZfsHolds;
   readonly #branches: ZfsBranches;
   readonly #receiver: ZfsReceiver;
 
-  constructor(parts: {
-    readonly zfs: ZfsCli;
-    readonly dataset: string;
-    readonly volumes: Pick<StorageDriver, "inspect" | "deactivate">;
-  }) {
+  constructor(parts: ZfsParts, branches: ZfsBranches) {
     this.#zfs = parts.zfs;
     this.#dataset = parts.dataset;
     this.#volumes = parts.volumes;
-    this.#holds = new ZfsHolds(this.#zfs);
-    const staging = new ZfsStaging(this.#zfs, this.#holds, this.#dataset);
-    this.#branches = new ZfsBranches({ ...parts, holds: this.#holds, staging });
-    this.#receiver = new ZfsReceiver({ ...parts, holds: this.#holds, staging, branches: this.#branches });
+    this.#holds = parts.holds;
+    this.#branches = branches;
+    this.#receiver = new ZfsReceiver({ ...parts, branches });
   }
 
   async atomicSnapshots(): Promise<boolean> {
@@ -46,20 +46,38 @@ export class ZfsReplication implements ReplicationStorage {
     else for (const snapshot of snapshots) await this.#zfs.change("snapshot", snapshot);
   }
 
-  send(id: VolumeId, { from, to }: Step): Command {
-    checkedMaker(id, to.name);
-    const snapshot = `${this.#of(id)}@${to.name}`;
-    if (from === undefined) return { command: "zfs", args: ["send", snapshot] };
-    return { command: "zfs", args: ["send", "-i", `@${checkedSnapshot(from.name)}`, snapshot] };
+  send(id: VolumeId, step: Step): Command {
+    const { from, to, form, resumeToken, isForeign } = step;
+    if (!isForeign) checkedMaker(id, to.name);
+    const snapshot = `${this.#of(id)}@${checkedSnapshot(to.name)}`;
+    if (resumeToken !== undefined)
+      return { command: "zfs", args: ["send", "-t", checkedToken(resumeToken, snapshot, step)] };
+    const base = from === undefined ? [] : ["-i", `${from.isCursor ? "#" : "@"}${checkedSnapshot(from.name)}`];
+    return { command: "zfs", args: ["send", ...(form === undefined ? [] : SEND_FLAGS[form]), ...base, snapshot] };
   }
 
   receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
     return this.#receiver.receive(id, stream);
   }
 
-  async mark(id: VolumeId, marks: readonly CopyMark[]): Promise<void> {
-    const { versions } = await this.#inspect(id);
+  async mark(id: VolumeId, marks: readonly CopyMark[], known?: readonly Version[]): Promise<void> {
+    const versions = known ?? (await this.#inspect(id)).versions;
     for (const command of markCommands(this.#of(id), versions, marks)) await this.#zfs.change(...command);
+  }
+
+  async moveCursor(id: VolumeId, to: VersionRef | undefined, old: readonly VersionRef[]): Promise<void> {
+    const bookmark = ({ name }: VersionRef) => {
+      checkedMaker(id, name);
+      return `${this.#of(id)}#${name}`;
+    };
+    if (to !== undefined) await this.#zfs.change("bookmark", `${this.#of(id)}@${to.name}`, bookmark(to));
+    for (const cursor of old) await this.#zfs.change("destroy", bookmark(cursor));
+  }
+
+  async holdsOn(id: VolumeId, names: readonly string[]): Promise<{ name: string; job: JobId }[]> {
+    const prefix = `${this.#of(id)}@`;
+    const holds = await this.#holds.on(names.map((name) => `${prefix}${name}`));
+    return holds.map(({ snapshot, job }) => ({ name: snapshot.slice(prefix.length), job }));
   }
 
   async hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
@@ -69,20 +87,22 @@ export class ZfsReplication implements ReplicationStorage {
 
   async release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
     checkedJob(job, id.vmid);
-    const { versions } = await this.#inspect(id);
-    for (const { name, holds } of versions)
-      if (holds > 0 && names.includes(name)) await this.#holds.release(job, `${this.#of(id)}@${name}`);
+    for (const { name, holds } of await this.#named(id, names))
+      if (holds > 0) await this.#holds.release(job, `${this.#of(id)}@${name}`);
   }
 
   async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
     // All names before the first change: a refusal leaves everything as it was.
     const makers = refs.map((ref) => ({ ...ref, maker: checkedMaker(id, ref.name) }));
-    const state = await this.#inspect(id);
+    const versions = await this.#named(
+      id,
+      refs.map(({ name }) => name),
+    );
     const kept: string[] = [];
     for (const { name, id: guid, maker } of makers) {
       const snapshot = `${this.#of(id)}@${name}`;
-      const present = state.versions.find((candidate) => candidate.name === name);
+      const present = versions.find((candidate) => candidate.name === name);
       if (present === undefined) continue;
       if (present.id !== guid) throw notOurs(`${snapshot} has GUID ${present.id}, not ${guid}; it is left alone`);
       if (present.holds > 0) for (const holder of new Set([maker, job])) await this.#holds.release(holder, snapshot);
@@ -99,6 +119,7 @@ export class ZfsReplication implements ReplicationStorage {
   async rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void> {
     const state = await this.#copy(id, "it is not rolled back");
     const base = requireVersion(this.#of(id), state, to);
+    await this.#dropPartial(id);
     const newer = state.versions.filter(({ order }) => order > base.order);
     const { kept } = await this.discard(id, job, newer);
     if (kept.length > 0) {
@@ -132,6 +153,7 @@ export class ZfsReplication implements ReplicationStorage {
         `${this.#of(id)} is not the target of job ${job} (but of ${state.replicaOf ?? "none"}); left alone`,
       );
     }
+    await this.#dropPartial(id);
     await this.#branches.outlive(id);
     const { versions } = await this.#inspect(id);
     const { kept } = await this.discard(id, job, versions);
@@ -144,6 +166,16 @@ export class ZfsReplication implements ReplicationStorage {
 
   failure(error: QuorateError): QuorateError {
     return zfsFailure(error);
+  }
+
+  async #dropPartial(id: VolumeId): Promise<void> {
+    await dropPartial(this.#zfs, this.#of(id), await this.#zfs.own(this.#of(id)));
+  }
+
+  /** Those of the versions that are there. */
+  async #named(id: VolumeId, names: readonly string[]): Promise<Version[]> {
+    const dataset = this.#of(id);
+    return versionsOf(id, dataset, await this.#zfs.propertiesOnlyOf(names.map((name) => `${dataset}@${name}`)));
   }
 
   async #inspect(id: VolumeId): Promise<VolumeState> {

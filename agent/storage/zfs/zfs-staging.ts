@@ -1,5 +1,6 @@
+import { classify } from "../../../errors.ts";
 import { snapshotJob, type VolumeId } from "../names.ts";
-import type { ZfsCli } from "./zfs-cli.ts";
+import { AUTO_SNAPSHOT_PROPERTY, asOptions, type ZfsCli } from "./zfs-cli.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { STAGING, stagedOf } from "./zfs-names.ts";
 
@@ -21,16 +22,21 @@ export class ZfsStaging {
   async prepare(id: VolumeId): Promise<string> {
     await this.discard(id);
     const staging = `${this.#dataset}/${STAGING}`;
-    if (!(await this.#zfs.datasets(this.#dataset, 1)).has(staging))
-      await this.#zfs.change("create", "-o", "mountpoint=none", "-o", "canmount=off", staging);
+    const settings = { mountpoint: "none", canmount: "off", [AUTO_SNAPSHOT_PROPERTY]: "false" };
+    if ((await this.#zfs.own(staging)) === undefined)
+      await this.#zfs.change("create", ...asOptions(settings), staging).catch((error: unknown) => {
+        // The first copies of several guests may come at once.
+        if (classify(error).reason !== "NameTaken") throw error;
+      });
     return stagedOf(this.#dataset, id);
   }
 
   /** Removes what is there of the volume. */
   async discard(id: VolumeId): Promise<void> {
     const staged = stagedOf(this.#dataset, id);
-    if (!(await this.#zfs.datasets(this.#dataset, 2)).has(staged)) return;
-    for (const [name, of] of await this.#zfs.properties([staged])) {
+    const known = await this.#zfs.properties([staged]);
+    if (!known.has(staged)) return;
+    for (const [name, of] of known) {
       const maker = name.startsWith(`${staged}@`) ? snapshotJob(name.slice(staged.length + 1)) : undefined;
       if (maker !== undefined && Number(of.get("userrefs")?.value) > 0) await this.#holds.release(maker, name);
     }

@@ -4,6 +4,7 @@ import { makerOf, type VolumeId } from "../names.ts";
 import type { Version } from "../version.ts";
 import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
 import { markedNodes } from "./zfs-marks.ts";
+import { partialOf } from "./zfs-resume.ts";
 
 /** Derives the state of a volume from the properties of its dataset and snapshots. */
 export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string, Properties>): VolumeState {
@@ -15,6 +16,10 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
   const guid = own.get("guid")?.value ?? "";
   const guest = localOf(own, GUEST_PROPERTY);
   const encryption = own.get("encryption")?.value ?? "off";
+  const cursors = versionsOf(id, dataset, known, "#").flatMap((cursor) =>
+    cursor.job === undefined ? [] : [{ ...cursor, holds: 0, isCursor: true as const }],
+  );
+  const partial = partialOf(own);
   return {
     id,
     exists: true,
@@ -26,13 +31,20 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
     ...(tookOver === undefined ? {} : { tookOverAt: Number(tookOver) }),
     ...(encryption === "off" || encryption === "-" ? {} : { encrypted: true as const }),
     ...(written === undefined ? {} : { writtenBytes: Number(written.value) }),
+    ...(cursors.length === 0 ? {} : { cursors }),
+    ...(partial === undefined ? {} : { partial }),
   };
 }
 
-/** The snapshots of a dataset as versions, in the order of their transactions. */
-export function versionsOf(id: VolumeId, dataset: string, known: ReadonlyMap<string, Properties>): Version[] {
+/** The snapshots (@) or bookmarks (#) of a dataset as versions, in the order of their transactions. */
+export function versionsOf(
+  id: VolumeId,
+  dataset: string,
+  known: ReadonlyMap<string, Properties>,
+  sign: "@" | "#" = "@",
+): Version[] {
   return [...known]
-    .filter(([name]) => name.startsWith(`${dataset}@`))
+    .filter(([name]) => name.startsWith(`${dataset}${sign}`))
     .map(([name, properties]) => versionOf(id, name.slice(dataset.length + 1), properties))
     .toSorted((a, b) => a.order - b.order);
 }
@@ -50,6 +62,7 @@ function versionOf(id: VolumeId, name: string, properties: Properties): Version 
     order: Number(value("createtxg")),
     createdAt: Number(value("creation")),
     holds: Number(value("userrefs")),
+    ...(/^[0-9]+$/.test(value("written")) ? { writtenBytes: Number(value("written")) } : {}),
     ...(job === undefined ? {} : { job }),
     ...(newestOn.length === 0 ? {} : { newestOn }),
   };

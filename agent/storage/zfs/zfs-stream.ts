@@ -71,3 +71,13 @@ function notInherited(dataset: string, { value, received }: { value: string; rec
     `${dataset} has a mountpoint of its own (${value}), ${received === true ? "which came with a stream" : "set on this host"}; it is not used so. Find out why, then: zfs inherit mountpoint ${dataset}`,
   );
 }
+
+/** @throws QuorateError `NameTaken` when the dataset is a zvol in a storage of files, or the reverse. */
+export function requireType(dataset: string, own: Properties | undefined, wanted: string): void {
+  const type = own?.get("type")?.value ?? wanted;
+  if (type !== wanted)
+    throw new QuorateError(
+      "NameTaken",
+      `${dataset} is a ${type}, but the volumeFormat of its storage needs a ${wanted}; correct the storage, or rename the dataset`,
+    );
+}

@@ -4,7 +4,7 @@ import { after, before, test } from "node:test";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
-import { startZfsFuseHost, type ZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
+import { type StorageHost, startZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { requireStreamOf, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
 
@@ -12,13 +12,13 @@ const skip = zfsFuseMissing();
 const root: VolumeId = { vmid: 100, volume: "root" };
 const MIB = 1024 * 1024;
 
-let zfs: ZfsFuseHost;
+let zfs: StorageHost;
 let storage: StorageDriver;
 
 before(async () => {
   if (skip) return;
   zfs = await startZfsFuseHost();
-  storage = openStorage(zfs.host, { name: "tank", type: "ZFS", dataset: zfs.dataset });
+  storage = openStorage(zfs.host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
 });
 
 after(async () => {
@@ -234,11 +234,11 @@ test("a volume in use is not deactivated; one that is not becomes read-only and 
 });
 
 test("a dead daemon is a missing storage, never a missing volume", { skip }, async () => {
-  await zfs.killDaemon();
+  await zfs.crash();
   await assert.rejects(storage.inspect([root]), { reason: "StorageMissing" });
   await assert.rejects(storage.activate(root), { reason: "StorageMissing" });
   await assert.rejects(storage.ensureVolume(root, { sizeBytes: MIB }), { reason: "StorageMissing" });
-  await zfs.startDaemon();
+  await zfs.recover();
   await storage.activate(root, "u1");
 });
 

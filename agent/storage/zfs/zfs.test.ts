@@ -10,7 +10,7 @@ const data = { vmid: 100, volume: "data" };
 
 /** A host with kernel ZFS, as far as asking goes; what it changes is only recorded. */
 function openZfs(): FakeHost {
-  return new FakeHost().on(["zfs"], "").on(["zfs", "version"], "zfs-2.3.1-1\nzfs-kmod-2.3.1-1\n");
+  return new FakeHost().on(["zpool"], "").on(["zfs"], "").on(["zfs", "version"], "zfs-2.3.1-1\nzfs-kmod-2.3.1-1\n");
 }
 
 function storageOn(host: FakeHost) {
@@ -173,7 +173,7 @@ test("a dataset that is encrypted is known as such, and where ZFS knows no encry
     using host = openZfs().on(["zfs", "get"], get(rows));
     const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
     const [state] = await storage.inspect([root]);
-    assert.match(host.commands.at(-1) ?? "", /,written,encryption /);
+    assert.match(host.commands.join(), /,written,encryption /);
     return state?.encrypted;
   };
   assert.equal(await inspected([`${own}\tencryption\taes-256-gcm\t-`]), true);
@@ -207,7 +207,7 @@ test("a copy that has a mountpoint of its own, or datasets below it, is not take
     const finished = receiving.commit({ job: "100-0" });
     if (reason === undefined) await finished;
     else await assert.rejects(finished, { reason }, what);
-    const changes = () => host.commands.filter((line) => !/^zfs (get|version|list)/.test(line));
+    const changes = () => host.commands.filter((line) => !/^(zfs|zpool) (get|version|list)/.test(line));
     if (reason === undefined) continue;
     assert.deepEqual(changes(), [], what);
     const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });

@@ -1,26 +1,43 @@
+import { dirname } from "node:path";
+import type { ClusterStorage } from "../../../crds/index.ts";
 import { QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
-import { DISK_FILE, ensureDiskFile, fileSize, isWritable } from "../disk-file.ts";
+import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import type { KeptBranches } from "../kept-branches.ts";
-import { checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import type { ReplicationStorage } from "../replication-storage.ts";
-import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, TOOK_OVER_PROPERTY, ZfsCli } from "./zfs-cli.ts";
+import { ZfsBranches } from "./zfs-branches.ts";
+import {
+  AUTO_SNAPSHOT_PROPERTY,
+  asOptions,
+  GUEST_PROPERTY,
+  type Properties,
+  REPLICA_PROPERTY,
+  TOOK_OVER_PROPERTY,
+  ZfsCli,
+} from "./zfs-cli.ts";
+import { blockFormat, fileFormat, fillZvol } from "./zfs-formats.ts";
+import { ZfsHolds } from "./zfs-holds.ts";
 import { ZfsKept } from "./zfs-kept.ts";
+import { ZfsKeys } from "./zfs-keys.ts";
 import { markCommands } from "./zfs-marks.ts";
-import { datasetOf } from "./zfs-names.ts";
+import { datasetOf, stagedOf } from "./zfs-names.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
+import { dropPartial, partialOf } from "./zfs-resume.ts";
+import { ZfsStaging } from "./zfs-staging.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
-import { requireMountpointOfThisHost, requireNothingOfItsOwn } from "./zfs-stream.ts";
+import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
 
-/**
- * Volumes as ZFS file systems that hold `disk.raw`, on kernel ZFS and on userland ZFS alike.
- *
- * A replica is read-only and not mounted (`canmount=noauto`): reading it would otherwise change access times, and a
- * receive refuses a target that changed. `activate` undoes that when its node becomes the guest's owner.
- */
+type NewVolume = Parameters<StorageDriver["ensureVolume"]>[1];
+
+/** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
+const ZVOL_BLOCK_BYTES = 16_384;
+
+/** Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node becomes the guest's owner. */
 export class ZfsStorage implements StorageDriver {
   readonly type = "ZFS";
   readonly shared = false;
@@ -30,8 +47,12 @@ export class ZfsStorage implements StorageDriver {
   readonly #host: Host;
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
+  readonly #parts: ZfsParts;
 
-  constructor(host: Host, config: { readonly name: string; readonly dataset: string }) {
+  constructor(
+    host: Host,
+    config: Pick<ClusterStorage, "name" | "volumeFormat" | "keyFile"> & { readonly dataset: string },
+  ) {
     if (!/^[A-Za-z][\w.:-]*(\/[A-Za-z0-9][\w.:-]*)*$/.test(config.dataset) || config.dataset.length > 150) {
       throw new QuorateError(
         "InvalidDataset",
@@ -42,42 +63,78 @@ export class ZfsStorage implements StorageDriver {
     this.#zfs = new ZfsCli(host);
     this.#dataset = config.dataset;
     this.name = config.name;
-    this.branches = new ZfsKept(this.#zfs, config.dataset);
-    this.replication = new ZfsReplication({ zfs: this.#zfs, dataset: config.dataset, volumes: this });
+    const [zfs, { dataset, keyFile, volumeFormat }] = [this.#zfs, config];
+    const holds = new ZfsHolds(zfs);
+    this.#parts = {
+      ...{ host, zfs, dataset, holds, volumes: this },
+      format: volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs),
+      keys: new ZfsKeys(zfs, keyFile === undefined ? undefined : checkedPath(config.name, keyFile)),
+      staging: new ZfsStaging(zfs, holds, dataset),
+    };
+    const branches = new ZfsBranches(this.#parts);
+    this.branches = new ZfsKept(this.#parts, branches);
+    this.replication = new ZfsReplication(this.#parts, branches);
   }
 
-  async ensureVolume(
-    id: VolumeId,
-    options: { sizeBytes: number; image?: string; guest?: string },
-  ): Promise<{ path: string }> {
+  async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
     const dataset = this.#of(id);
-    let properties = await this.#properties(dataset);
-    if (properties === undefined) {
-      await this.#requireStorage();
-      const guest = options.guest === undefined ? [] : ["-o", `${GUEST_PROPERTY}=${checkedUid(options.guest)}`];
-      await this.#zfs.change("create", "-o", "atime=off", ...guest, dataset);
-      properties = await this.#properties(dataset);
-    } else requireOwner(dataset, properties, options.guest);
-    const job = properties && replicaOf(properties);
+    const found = await this.#zfs.own(dataset);
+    const properties = found ?? (await this.#create(id, options));
+    const whose = requireOwner(dataset, properties, options.guest);
+    const job = replicaOf(properties);
     if (job !== undefined) {
       throw new QuorateError(
         "VolumeIsReplica",
         `${dataset} is the target of replication job ${job}; it is not a new volume`,
       );
     }
-    const folder = await this.#mounted(dataset, properties);
-    if (properties !== undefined && localOf(properties, GUEST_PROPERTY) === undefined) {
-      // A volume without a disk file was never used. One with a disk file belongs to somebody else, because this guest never had a disk.
-      if ((await fileSize(this.#host, `${folder}/${DISK_FILE}`)) !== undefined)
+    const path = await this.#open(dataset, properties);
+    const isFile = this.#parts.format.type === "filesystem";
+    if (found !== undefined && whose === undefined) {
+      // A volume without a disk file was never used. One with a disk belongs to somebody else, because this guest never had a disk.
+      if (!isFile || (await fileSize(this.#host, path)) !== undefined)
         throw otherGuest(dataset, "holds a disk without the uid of a Guest object", adopt(dataset, options.guest));
       await this.#say(dataset, options.guest);
     }
-    return { path: await ensureDiskFile(this.#host, folder, options) };
+    if (isFile) await ensureDiskFile(this.#host, dirname(path), options);
+    return { path };
+  }
+
+  async #create(id: VolumeId, volume: NewVolume): Promise<Properties> {
+    await this.#requireStorage();
+    const options = asOptions({
+      ...(await this.#parts.keys.ofNewVolume(this.#dataset)),
+      ...(volume.guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(volume.guest) }),
+    });
+    if (this.#parts.format.type === "volume") await this.#createZvol(id, volume, options);
+    else await this.#zfs.change("create", "-o", "atime=off", ...options, this.#of(id));
+    return (await this.#zfs.own(this.#of(id))) ?? new Map();
+  }
+
+  /** It is filled under another name, so that a disk that exists is a whole one. */
+  async #createZvol(id: VolumeId, { sizeBytes, image }: NewVolume, options: readonly string[]): Promise<void> {
+    if (!(await this.#zfs.features()).openZfs)
+      throw new QuorateError(
+        "NoBlockDevice",
+        `storage "${this.name}" has volumeFormat Block, but this host has ZFS in user space; install ZFS for its kernel`,
+      );
+    await requireFit(this.#host, this.#of(id), sizeBytes, image);
+    const staged = await this.#parts.staging.prepare(id);
+    const size = [
+      "-s",
+      "-b",
+      String(ZVOL_BLOCK_BYTES),
+      "-V",
+      String(Math.ceil(sizeBytes / ZVOL_BLOCK_BYTES) * ZVOL_BLOCK_BYTES),
+    ];
+    await this.#zfs.change("create", ...size, ...asOptions(this.#parts.format.inUse), ...options, staged);
+    if (image !== undefined) await fillZvol(this.#host, staged, image);
+    await this.#zfs.change("rename", staged, this.#of(id));
   }
 
   async requireGuest(id: VolumeId, guest: string | undefined): Promise<void> {
     const dataset = this.#of(id);
-    const properties = await this.#properties(dataset);
+    const properties = await this.#zfs.own(dataset);
     if (properties !== undefined) requireOwner(dataset, properties, guest);
   }
 
@@ -97,9 +154,8 @@ export class ZfsStorage implements StorageDriver {
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requireNothingOfItsOwn(dataset, known);
     if (whose === undefined) await this.#say(dataset, guest);
-    if (properties.get("canmount")?.value !== "on") await this.#zfs.change("set", "canmount=on", dataset);
-    if (properties.get("readonly")?.value !== "off") await this.#zfs.change("set", "readonly=off", dataset);
-    const path = `${await this.#mounted(dataset, properties)}/${DISK_FILE}`;
+    await dropPartial(this.#zfs, dataset, properties);
+    const path = await this.#open(dataset, properties);
     // The replica mark is removed last. A half-activated volume still belongs to its job.
     if (replicaOf(properties) !== undefined) {
       const versions = versionsOf(id, dataset, known);
@@ -109,9 +165,10 @@ export class ZfsStorage implements StorageDriver {
         for (const command of markCommands(dataset, versions, marks)) await this.#zfs.change(...command);
         await this.#zfs.change("set", `${TOOK_OVER_PROPERTY}=${newest.order}`, dataset);
       }
+      await this.#zfs.change("inherit", AUTO_SNAPSHOT_PROPERTY, dataset);
       await this.#zfs.change("inherit", REPLICA_PROPERTY, dataset);
     }
-    if ((await fileSize(this.#host, path)) === undefined) {
+    if (this.#parts.format.type === "filesystem" && (await fileSize(this.#host, path)) === undefined) {
       throw new QuorateError("DataMissing", `dataset ${dataset} is there but holds no ${DISK_FILE}`);
     }
     if (!(await isWritable(this.#host, path))) {
@@ -125,19 +182,31 @@ export class ZfsStorage implements StorageDriver {
 
   async deactivate(id: VolumeId): Promise<void> {
     const dataset = this.#of(id);
-    const properties = await this.#properties(dataset);
-    if (properties === undefined) return;
-    if (properties.get("mounted")?.value === "yes") await this.#zfs.change("unmount", dataset);
-    if (properties.get("canmount")?.value !== "noauto") await this.#zfs.change("set", "canmount=noauto", dataset);
-    if (properties.get("readonly")?.value !== "on") await this.#zfs.change("set", "readonly=on", dataset);
+    const properties = await this.#zfs.own(dataset);
+    if (properties !== undefined) await this.#parts.format.close(dataset, properties);
   }
 
   async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
-    const datasets = ids.map((id) => this.#of(id));
-    const known = await this.#zfs.properties(datasets);
+    const known = await this.#zfs.properties(ids.map((id) => this.#of(id)));
+    const missing = ids.filter((id) => !known.has(this.#of(id)));
     // A pool that is not imported must not look like volumes that were never made.
-    if (datasets.some((dataset) => !known.has(dataset))) await this.#requireStorage();
-    return ids.map((id) => stateOf(id, this.#of(id), known));
+    if (missing.length > 0) await this.#requireStorage();
+    const ofPool = await this.#zfs.abilities(this.#dataset);
+    const staged = await this.#zfs.propertiesOnlyOf(
+      ofPool.includes("Resume") ? missing.map((id) => stagedOf(this.#dataset, id)) : [],
+    );
+    return ids.map((id) => {
+      const dataset = this.#of(id);
+      const abilities = ofPool.filter(
+        (ability) => ability !== "Raw" || this.#parts.keys.allowRaw(dataset, known.get(dataset)),
+      );
+      const partial = partialOf(staged.get(stagedOf(this.#dataset, id)));
+      return {
+        ...stateOf(id, dataset, known),
+        ...(abilities.length === 0 ? {} : { abilities }),
+        ...(partial === undefined ? {} : { partial }),
+      };
+    });
   }
 
   async list(): Promise<FoundVolume[]> {
@@ -147,7 +216,7 @@ export class ZfsStorage implements StorageDriver {
       const id = dataset.startsWith(prefix) ? volumeOf(dataset.slice(prefix.length)) : undefined;
       return id === undefined ? [] : [{ dataset, id }];
     });
-    const known = await this.#zfs.properties(found.map(({ dataset }) => dataset));
+    const known = await this.#zfs.propertiesOnlyOf(found.map(({ dataset }) => dataset));
     return found.map(({ dataset, id }) => {
       const properties = known.get(dataset) ?? new Map();
       const guest = localOf(properties, GUEST_PROPERTY);
@@ -158,7 +227,7 @@ export class ZfsStorage implements StorageDriver {
 
   async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
     const dataset = this.#of(id);
-    const properties = await this.#properties(dataset);
+    const properties = await this.#zfs.own(dataset);
     const said = properties === undefined ? undefined : localOf(properties, GUEST_PROPERTY);
     if (said === undefined || !from.includes(said)) return false;
     await this.#say(dataset, to);
@@ -169,21 +238,12 @@ export class ZfsStorage implements StorageDriver {
     if (guest !== undefined) await this.#zfs.change("set", `${GUEST_PROPERTY}=${checkedUid(guest)}`, dataset);
   }
 
-  async #properties(dataset: string): Promise<Properties | undefined> {
-    return (await this.#zfs.properties([dataset])).get(dataset);
-  }
-
-  /** Where the dataset is mounted; mounts it when it is not. */
-  async #mounted(dataset: string, properties: Properties | undefined): Promise<string> {
-    const mountpoint = properties?.get("mountpoint")?.value;
-    if (mountpoint === undefined || !mountpoint.startsWith("/")) {
-      throw new QuorateError(
-        "NoMountpoint",
-        `dataset ${dataset} has mountpoint ${mountpoint}; set one that is inherited on ${this.#dataset}`,
-      );
-    }
-    if (properties?.get("mounted")?.value !== "yes") await this.#zfs.change("mount", dataset);
-    return mountpoint;
+  /** @returns the path of its disk */
+  async #open(dataset: string, own: Properties): Promise<string> {
+    const { format, keys } = this.#parts;
+    requireType(dataset, own, format.type);
+    await keys.load(own);
+    return format.open(dataset, own, "Writable");
   }
 
   async #requireStorage(): Promise<void> {

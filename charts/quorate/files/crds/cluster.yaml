@@ -395,6 +395,13 @@ spec:
                         messageExpression: >-
                           'storage "' + self.name + '" of type ' + self.type + (self.type == 'ZFS' ? ' has no path; give the dataset only' : ' needs a path, such as /srv/guests')
                         message: types Btrfs and Directory need a path, such as /srv/guests; type ZFS has none
+                      - rule: self.type == 'ZFS' || (!has(self.keyFile) && (!has(self.volumeFormat) || self.volumeFormat == 'File'))
+                        reason: FieldValueForbidden
+                        message: only a storage of type ZFS can have a keyFile or volumeFormat Block; leave them out
+                      - rule: (has(self.volumeFormat) && self.volumeFormat == 'Block') == (has(oldSelf.volumeFormat) && oldSelf.volumeFormat == 'Block')
+                        fieldPath: .volumeFormat
+                        reason: FieldValueForbidden
+                        message: the volumeFormat of a storage cannot change, because its volumes have it; add a storage with another name
                       - rule: "!self.shared || self.type == 'Directory'"
                         fieldPath: .shared
                         reason: FieldValueForbidden
@@ -458,6 +465,21 @@ spec:
                             messageExpression: >-
                               '"' + self + '" belongs to the system of the host, or does not outlast a reboot; use a directory of its own, such as /srv/guests'
                             message: belongs to the system of the host, or does not outlast a reboot; use a directory of its own, such as /srv/guests
+                      volumeFormat:
+                        type: string
+                        enum: [File, Block]
+                        description: >-
+                          File: each disk is a raw file. Block: each disk is a zvol, which needs type ZFS, and ZFS in the kernel. Default File. Cannot change.
+                      keyFile:
+                        type: string
+                        minLength: 2
+                        maxLength: 160
+                        description: >-
+                          Absolute path of a file with the same passphrase on each node. New volumes are encrypted with it, and are sent and stored
+                          encrypted. Type ZFS only. Default: none; then volumes that ZFS encrypts are not replicated.
+                        x-kubernetes-validations:
+                          - rule: self.matches('^(/[a-zA-Z0-9_][a-zA-Z0-9_.@:-]*)+$')
+                            message: not a path of a file; write an absolute path of letters, digits and ._@:-, such as /etc/zfs/guests.key
                       shared:
                         type: boolean
                         default: false

@@ -282,6 +282,28 @@ spec:
                       description: >-
                         Auto: Zstd where the network is slower than the compressor, as with a low bandwidth. None: never. Zstd: always. Default Auto.
                         Not used by this version, which never compresses.
+                existingSnapshots:
+                  type: string
+                  enum: [Skip, Send, Refuse]
+                  description: >-
+                    What a first copy does with the snapshots that a volume has already. Skip: they stay on the source. Send: the target gets them
+                    too. Refuse: no first copy is made while a volume has snapshots that no job made. Default Skip.
+                emptySnapshotsOfOthers:
+                  type: string
+                  enum: [Keep, Remove]
+                  description: >-
+                    What happens to a snapshot that another tool makes of the copy, and that equals the last replicated one. Keep: it stays, and the
+                    log names it. Remove: the next run destroys it; that needs ZFS in the kernel. Default Keep.
+                setAsideOnNodeName:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  description: >-
+                    Consent to begin anew on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like) becomes a
+                    RecoveryPoint, and all is sent again. Default: none; then such runs are refused.
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                      message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
                 removalPolicy:
                   type: string
                   enum: [Delete, Keep]

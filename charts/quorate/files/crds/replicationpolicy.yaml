@@ -282,6 +282,18 @@ spec:
                   type: boolean
                   default: false
                   description: Do not run by schedule. Default false. A run that is under way is finished.
+                existingSnapshots:
+                  type: string
+                  enum: [Skip, Send, Refuse]
+                  description: >-
+                    What a first copy does with the snapshots that a volume has already. Skip: they stay on the source. Send: the target gets them
+                    too. Refuse: no first copy is made while a volume has snapshots that no job made. Default Skip.
+                emptySnapshotsOfOthers:
+                  type: string
+                  enum: [Keep, Remove]
+                  description: >-
+                    What happens to a snapshot that another tool makes of the copy, and that equals the last replicated one. Keep: it stays, and the
+                    log names it. Remove: the next run destroys it; that needs ZFS in the kernel. Default Keep.
                 retention:
                   title: Retention
                   type: object

@@ -1,0 +1,81 @@
+/** The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all. */
+import assert from "node:assert/strict";
+import { Machine, whyNoMachine } from "../../../e2e/machines/machine.ts";
+import { openSsh } from "../../../e2e/machines/ssh.ts";
+import { type Host, localHost, podHost } from "../../host/index.ts";
+import { btrfsMissing, type StorageHost, startBtrfsNode, startZfsFuseHost, zfsFuseMissing } from "./index.ts";
+
+const ZFS = { name: "tank", type: "ZFS", dataset: "tank/guests" } as const;
+const IN_KERNEL = { start: startKernelZfs, missing: whyNoMachine() ?? false, isKernelZfs: true } as const;
+const STORAGES = {
+  "zfs-fuse": {
+    storage: ZFS,
+    start: (poolBytes: number) => startZfsFuseHost({ poolBytes }),
+    missing: zfsFuseMissing(),
+    isKernelZfs: false,
+  },
+  btrfs: {
+    storage: { name: "tank", type: "Btrfs", path: "/run/pool/guests" },
+    start: startBtrfsNode,
+    missing: btrfsMissing(),
+    isKernelZfs: false,
+  },
+  zfs: { storage: ZFS, ...IN_KERNEL },
+  zvol: { storage: { ...ZFS, volumeFormat: "Block" }, ...IN_KERNEL },
+} as const;
+
+const name = (process.env.QUORATE_STORAGE ?? "zfs-fuse") as keyof typeof STORAGES;
+assert.ok(name in STORAGES, `QUORATE_STORAGE is one of ${Object.keys(STORAGES).join(", ")}`);
+export const underTest = { name, ...STORAGES[name] };
+
+/** Options of tests, by what they need. */
+export const anyStorage = { skip: underTest.missing };
+export const anyZfs = { skip: underTest.missing || (name === "btrfs" && "only ZFS can show this") };
+export const zfsFiles = { skip: anyZfs.skip || (name === "zvol" && "a zvol is not mounted") };
+export const kernelZfs = {
+  skip: underTest.missing || (!underTest.isKernelZfs && "needs ZFS in the kernel: make test-long"),
+};
+
+/** @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands */
+export function hostAt(reach: StorageHost["reach"]): Host {
+  if (typeof reach === "number") return podHost(reach);
+  const here = localHost();
+  const line = (...words: string[]) => [...reach, "exec", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)];
+  const commands: Pick<Host, "run" | "spawn"> = {
+    run: (command, args, options) => here.run("ssh", line(command, ...args), options),
+    spawn: (command, args, options) => here.spawn("ssh", line(command, ...args), options),
+  };
+  return commands as Host;
+}
+
+let machines = 0;
+
+/** A virtual machine. Its crash is a power cut. */
+async function startKernelZfs(poolBytes: number): Promise<StorageHost> {
+  const machine = await Machine.start({
+    name: `zfs-${++machines}`,
+    purpose: "Storage",
+    progress: (line) => process.stderr.write(`${line}\n`),
+  });
+  const reach = await openSsh(machine);
+  const host = hostAt(reach);
+  const run = async (command: string, ...args: string[]) =>
+    (await host.run(command, args, { timeoutMs: 300_000 })).stdout;
+  await run(
+    "sh",
+    "-ec",
+    `date -s @${Math.round(Date.now() / 1000)}; truncate -s ${poolBytes} /srv/tank; zpool create -m /run/pool tank /srv/tank; zfs create tank/guests`,
+  );
+  return {
+    host,
+    reach,
+    zfs: (...args) => run("zfs", ...args),
+    crash: async () => {
+      await machine.cutPower();
+      await openSsh(machine);
+      await run("modprobe", "zfs");
+    },
+    recover: async () => void (await run("zpool", "import", "-d", "/srv", "tank")),
+    [Symbol.asyncDispose]: () => machine.end(),
+  };
+}

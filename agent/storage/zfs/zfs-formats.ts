@@ -1,0 +1,86 @@
+/** The two ways in which a dataset holds a disk: as a file in a file system, or as a block device (zvol). */
+import { setTimeout as delay } from "node:timers/promises";
+import { QuorateError } from "../../../errors.ts";
+import type { Host } from "../../host/index.ts";
+import { COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
+import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
+
+export interface ZfsFormat {
+  readonly type: "filesystem" | "volume";
+  /** Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed. */
+  readonly atRest: Settings;
+  /** Of the disk of a guest that runs here. */
+  readonly inUse: Settings;
+  /** Makes the disk appear on the host. @returns its path */
+  open(dataset: string, own: Properties, access: "ReadOnly" | "Writable"): Promise<string>;
+  /** Takes it away again, and leaves it read-only. */
+  close(dataset: string, own: Properties): Promise<void>;
+}
+
+export function fileFormat(zfs: ZfsCli): ZfsFormat {
+  const atRest = { canmount: "noauto", readonly: "on" };
+  const inUse = { canmount: "on", readonly: "off" };
+  return {
+    type: "filesystem",
+    atRest,
+    inUse,
+    async open(dataset, own, access) {
+      const mountpoint = own.get("mountpoint")?.value;
+      if (mountpoint?.startsWith("/") !== true)
+        throw new QuorateError(
+          "NoMountpoint",
+          `dataset ${dataset} has mountpoint ${mountpoint}; set one that is inherited on the dataset of its storage`,
+        );
+      if (access === "Writable") await zfs.set(dataset, own, inUse);
+      // Userland ZFS does not heed the property readonly when it mounts.
+      if (own.get("mounted")?.value !== "yes")
+        await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", "ro"] : []), dataset);
+      return `${mountpoint}/${DISK_FILE}`;
+    },
+    async close(dataset, own) {
+      if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
+      await zfs.set(dataset, own, atRest);
+    },
+  };
+}
+
+/** A copy has no device, and a disk has none for its partitions. So the host does not take the guest's volume groups or arrays for its own. */
+export function blockFormat(zfs: ZfsCli, host: Host): ZfsFormat {
+  const atRest = { readonly: "on", volmode: "none" };
+  const inUse = { readonly: "off", volmode: "dev" };
+  return {
+    type: "volume",
+    atRest,
+    inUse,
+    async open(dataset, own, access) {
+      await zfs.set(dataset, own, access === "Writable" ? inUse : { volmode: inUse.volmode });
+      return deviceOf(host, dataset);
+    },
+    close: (dataset, own) => zfs.set(dataset, own, atRest),
+  };
+}
+
+/** Gives a zvol the content at the path `source`, and stores no zeros for that. */
+export async function fillZvol(host: Host, dataset: string, source: string): Promise<void> {
+  const device = await deviceOf(host, dataset);
+  await host.run("blkdiscard", ["--force", device], { timeoutMs: COPY_TIMEOUT_MS });
+  await host.run("dd", [`if=${source}`, `of=${device}`, "bs=64K", "conv=sparse,nocreat,fsync", "status=none"], {
+    timeoutMs: COPY_TIMEOUT_MS,
+  });
+}
+
+const DEVICE_ATTEMPTS = 300;
+const DEVICE_PAUSE_MS = 100;
+
+/** udev makes and removes the link some time after the device. Until then it may lead to another zvol, so the device is asked for its name. */
+async function deviceOf(host: Host, dataset: string): Promise<string> {
+  const link = `/dev/zvol/${dataset}`;
+  const ask = async (command: string, ...args: string[]) =>
+    (await host.run(command, args, { timeoutMs: 30_000, exitCodes: [0, 1, 2, 6] })).stdout.trim();
+  for (let attempt = 0; attempt < DEVICE_ATTEMPTS; attempt++) {
+    const device = await ask("readlink", "-e", link);
+    if (device !== "" && (await ask("/lib/udev/zvol_id", device)) === dataset) return link;
+    await delay(DEVICE_PAUSE_MS);
+  }
+  throw new QuorateError("NoBlockDevice", `${link} does not appear; see whether udev runs, with the rules of ZFS`);
+}
