@@ -1,5 +1,5 @@
 # The front door. `make demo` shows a failover on this machine; `make test` passes the tests. Both set up what they need.
-.PHONY: help deps demo test test-unit test-api test-host test-lab test-long lint format generate bench search image model clean
+.PHONY: help deps demo test test-unit test-api test-host test-lab test-long test-storages lint format generate bench search image model clean
 
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
@@ -32,9 +32,16 @@ test-unit test-api test-host test-lab model: deps
 
 # All scenarios on real hosts, outages as long as an administrator would call them one, and real watchdogs: about two hours.
 LONG_SCENARIOS := shared-guest three-guests pages two-hosts grow-and-shrink procedures cold-start import there-and-back
-test-long: deps
+test-long: deps test-storages
 	QUORATE_LONG=1 $(NODE) --test --test-concurrency=1 $(LONG_SCENARIOS:%=e2e/scenarios/%.lab.test.ts) e2e/machines/watchdog.lab.test.ts
 	QUORATE_LONG=1 $(NODE) --test controllers/ha/api-flaps.api.test.ts agent/replication/history.test.ts simulator/scenarios.test.ts simulator/conformance.test.ts
+
+# Replication on the storages that `make test` leaves out. ZFS in the kernel runs in emulated machines: about an hour for each of its two formats.
+STORAGES ?= btrfs zfs zvol
+test-storages: deps
+	@for storage in $(STORAGES); do \
+		QUORATE_LONG=1 QUORATE_STORAGE=$$storage $(NODE) --test agent/replication/*.host.test.ts agent/storage/zfs/zfs-conformance.host.test.ts || exit 1; \
+	done
 
 lint: deps
 	node_modules/.bin/tsc --noEmit -p .

@@ -112,7 +112,7 @@ export function planVolume(
   if (base === undefined) {
     return conflict(
       "NoCommonBase",
-      "the two sides have no common snapshot; set the target's copy aside to send all of it anew",
+      "the two sides have no common snapshot; to keep the target's copy aside and send all anew, name the target in spec.setAsideOnNodeName",
     );
   }
 
