@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import {
+  appendFileSync,
   chmodSync,
   copyFileSync,
   cpSync,
@@ -8,6 +9,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -22,12 +24,17 @@ import { run } from "./run.ts";
 
 /** Debian's small kernel for virtual machines: ext4 is built in, the virtio drivers are modules. */
 const KERNEL = "linux-image-cloud-amd64";
-const MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "button", "evdev"];
+const MODULES = ["virtio_pci", "virtio_blk", "virtio_net", "virtio_console", "button", "evdev"];
 const ROOT_BYTES = 48 << 20;
 const SOURCES = join(import.meta.dirname, "guest");
 
 /** Names of the files in the folder that `ensureGuestImages` returns. */
-export const GUEST_IMAGES = { kernel: "tiny-vmlinux", initrd: "tiny-initrd", root: "tiny.raw" } as const;
+export const GUEST_IMAGES = {
+  kernel: "tiny-vmlinux",
+  initrd: "tiny-initrd",
+  root: "tiny.raw",
+  rootWithAgent: "tiny-agent.raw",
+} as const;
 
 /**
  * The folder with the images of a tiny guest (see README.md for what it does), built once and kept in the cache.
@@ -82,7 +89,25 @@ async function buildRoot(work: string, out: string, witness: string): Promise<vo
   for (const name of ["init", "poweroff", "reboot"]) symlinkSync("../bin/busybox", join(root, "sbin", name));
   cpSync(join(SOURCES, "root"), root, { recursive: true });
   writeFileSync(join(root, "data/ticks"), "0\n");
-  const image = join(out, GUEST_IMAGES.root);
+  await writeImage(root, join(out, GUEST_IMAGES.root));
+  await addGuestAgent(join(work, "agent"), root);
+  await writeImage(root, join(out, GUEST_IMAGES.rootWithAgent));
+}
+
+/** Debian's qemu-ga. This machine has its libraries, because QEMU needs them too. */
+async function addGuestAgent(work: string, root: string): Promise<void> {
+  mkdirSync(work);
+  await run(["apt-get", "download", "--quiet", "qemu-guest-agent"], { cwd: work, timeoutMs: 300_000 });
+  await run(["dpkg-deb", "--extract", ...globSync(join(work, "*.deb")), work]);
+  const program = join(root, "sbin/qemu-ga");
+  copyFileSync(join(work, "usr/sbin/qemu-ga"), program);
+  for (const [library] of (await run(["ldd", program])).stdout.matchAll(/\/\S+/g))
+    cpSync(realpathSync(library), join(root, library));
+  writeFileSync(join(root, "etc/freeze-hook"), "#!/bin/sh\n", { mode: 0o755 });
+  appendFileSync(join(root, "etc/inittab"), "::respawn:/sbin/qemu-ga -t /run -F/etc/freeze-hook -p /dev/vport*p1\n");
+}
+
+async function writeImage(root: string, image: string): Promise<void> {
   writeFileSync(image, "");
   truncateSync(image, ROOT_BYTES);
   await run([
