@@ -1,4 +1,5 @@
 import { QuorateError } from "../../errors.ts";
+import type { Host } from "../host/index.ts";
 import type { StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { GuestDefinition } from "./driver.ts";
 
@@ -21,4 +22,14 @@ export function storageOf(
   const storage = find(ref.storage);
   if (storage !== undefined) return storage;
   throw new QuorateError("StorageMissing", `storage "${ref.storage}" of guest "${guest.name}" is not on this node`);
+}
+
+export type DeviceNumber = readonly [major: number, minor: number];
+
+/** The block device that a volume's path leads to at the moment. Undefined if the volume is a file. */
+export async function blockDevice(host: Host, path: string): Promise<DeviceNumber | undefined> {
+  if (!path.startsWith("/dev/")) return undefined;
+  const { stdout } = await host.run("stat", ["-L", "-c", "%F:%t:%T", "--", path], { timeoutMs: 15_000 });
+  const [type, major = "", minor = ""] = stdout.split(":");
+  return type === "block special file" ? [Number.parseInt(major, 16), Number.parseInt(minor, 16)] : undefined;
 }

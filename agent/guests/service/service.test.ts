@@ -128,11 +128,13 @@ test("a unit that an older Guest has is started and stopped for that one alone",
 test("one with volumes is started when each of them is this node's own, and not without one", async () => {
   const { host } = on(shown("inactive"));
   using _ = host;
+  host.on(["stat"], "block special file:e6:10\n");
   const activated: string[] = [];
   const driver = {
     activate: async ({ volume }: { volume: string }, uid: string) => {
       if (volume === "gone") throw new QuorateError("DataMissing", "gone");
       activated.push(`${volume} of ${uid}`);
+      return { path: volume === "block" ? "/dev/zvol/tank/vm-7-block" : "/tank/disk.raw" };
     },
   } as unknown as StorageDriver;
   const guests = new Guests({ host, storage: (name) => (name === "tank" ? driver : undefined) });
@@ -141,6 +143,7 @@ test("one with volumes is started when each of them is this node's own, and not 
   for (const [volumes, reason] of [
     [[volume("data"), volume("gone")], "DataMissing"],
     [[volume("data", "other")], "StorageMissing"],
+    [[volume("block")], "InvalidDefinition"],
   ] as const) {
     await assert.rejects(guests.start({ ...web, volumes }), { reason });
     assert.equal(isStarted(), false);

@@ -5,7 +5,7 @@ import type { StorageDriver } from "../../storage/index.ts";
 import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, StopOptions, Suspects } from "../driver.ts";
 import { invalid } from "../names.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
-import { storageOf } from "../volumes.ts";
+import { blockDevice, storageOf } from "../volumes.ts";
 
 /**
  * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains `namespace/name` of the Guest.
@@ -106,7 +106,14 @@ export class ServiceDriver implements GuestDriver {
   }
 
   async start(guest: GuestDefinition, _signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    for (const ref of guest.volumes) await storageOf(guest, ref, this.#storage).activate(ref, guest.uid);
+    for (const ref of guest.volumes) {
+      const { path } = await storageOf(guest, ref, this.#storage).activate(ref, guest.uid);
+      // Nothing is mounted for a device. The service would write to the host's own disk, of which there is no copy.
+      if ((await blockDevice(this.#host, path)) !== undefined)
+        throw invalid(
+          `guest "${guest.name}" is a service, and its volume "${ref.volume}" is a block device; give it a volume on a storage with volumeFormat: File`,
+        );
+    }
     const unit = serviceUnit(guest);
     const owner = this.#owner(guest);
     if (owner !== undefined) throw new QuorateError("UnitTaken", unitTaken(unit, owner, guest.name));
