@@ -207,6 +207,7 @@ const REASONS = {
     "OutOfTouch",
     "ProofOutdated",
     "SnapshotGone",
+    "SnapshotsTooSlow",
     "StreamBroken",
     "TooManyConnections",
     "TooManyRequests",

@@ -73,6 +73,8 @@ export class NodeAgent {
     const signal = AbortSignal.any([until, withdrawn.signal]);
     const bootId = await this.#options.host.bootId();
     await reset.read();
+    // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.
+    await this.#resumeForgotten().catch(() => {});
     await caches.start();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
@@ -157,7 +159,6 @@ export class NodeAgent {
   async #firstLook(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        await this.#resumeForgotten();
         await this.#parts.guests.look();
         return;
       } catch (error) {
@@ -176,7 +177,7 @@ export class NodeAgent {
 
   async #resumeForgotten(): Promise<void> {
     const resumed = await this.#parts.drivers.resumeForgotten();
-    if (resumed.length > 0) this.#log.warn({ guests: resumed }, "resumed guests left paused by a snapshot");
+    if (resumed.length > 0) this.#log.warn({ guests: resumed }, "resumed guests left paused or frozen by a snapshot");
   }
 
   async #lookAtGuests(): Promise<void> {

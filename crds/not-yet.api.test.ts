@@ -27,7 +27,7 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
     {
       ...guest,
       ...machine,
-      machine: { driver: "Libvirt", agent: "Enabled" },
+      machine: { driver: "Libvirt" },
     },
   ],
   ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],

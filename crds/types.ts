@@ -2054,7 +2054,7 @@ export interface GuestMachine {
   networks?: GuestNetwork[];
   /**
    * Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot. Default
-   * Disabled. Ignored by this version: a snapshot is of the moment, as after a power cut.
+   * Disabled. The machine gets the channel to its agent at its next start.
    */
   agent: "Enabled" | "Disabled";
   /**

@@ -22,6 +22,8 @@ export interface MachineDefinition {
   readonly initrd?: string;
   readonly commandLine?: string;
   readonly networks?: readonly NetworkDefinition[];
+  /** The QEMU guest agent runs inside. */
+  readonly agent?: boolean;
 }
 
 /** The data needed to find a guest on a host. Exactly one of `machine` and `service` is set. */
@@ -59,6 +61,9 @@ export interface StopOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Ends a hold. May return a sentence for the log on how the guest was held. Errors: `NotResumed`, `SnapshotsTooSlow`. */
+export type LetGo = () => Promise<string | undefined> | Promise<void>;
+
 /** How the guests of one driver look in the API. Pure: finding a guest's definition needs no host. */
 export interface GuestShape {
   /** The data needed to find the guest on a host. Undefined for guests of other drivers. */
@@ -93,8 +98,12 @@ export interface GuestDriver {
   /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
   stop(guest: GuestDefinition, options: StopOptions): Promise<void>;
 
-  /** Keeps the guest from writing until the returned function is called. Does nothing for a stopped guest. */
-  quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<() => Promise<void>>;
+  /**
+   * Keeps the guest from writing until the returned function is called, or for about a second. Waits for other holds of the guest. Does nothing
+   * for a stopped guest.
+   * @param level `Freeze`: as well as it can, for one atomic snapshot. `Pause`: for certain, or this or the returned function throws.
+   */
+  quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo>;
 
   /** Whether `quiesce` with `Pause` works for a running guest. */
   readonly canPause: boolean;
@@ -126,7 +135,7 @@ export interface GuestDriver {
   /** Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure. */
   stopAll?(timeoutSeconds: number): Promise<void>;
 
-  /** Resumes guests that a snapshot left paused. @returns their names */
+  /** Resumes guests that a snapshot left paused or frozen. @returns their names */
   resumeForgotten?(): Promise<string[]>;
 
   /** Regular maintenance, such as cutting logs that have grown. */

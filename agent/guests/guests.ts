@@ -1,6 +1,6 @@
 import type { Guest } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
-import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, StopOptions } from "./driver.ts";
+import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, LetGo, StopOptions } from "./driver.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";
 import { type DriversOptions, openDrivers } from "./registry.ts";
@@ -56,7 +56,7 @@ export class Guests {
   }
 
   /** See `GuestDriver.quiesce`. */
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<() => Promise<void>> {
+  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
     return this.#driver(guest).quiesce(guest, level);
   }
 

@@ -1,6 +1,6 @@
 /** Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line in registry.ts. */
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
-export type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, Suspects } from "./driver.ts";
+export type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, LetGo, Suspects } from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
 export { GuestHold } from "./hold.ts";

@@ -62,7 +62,7 @@ class Killer {
       quiesce: (level) =>
         this.#effect("quiesce", async () => {
           const letGo = await parts.quiesce(level);
-          return () => this.#effect("let go", letGo);
+          return () => this.#effect("let go", async () => void (await letGo()));
         }),
       record: (success, log) => this.#effect("record", () => parts.record(success, log)),
     };

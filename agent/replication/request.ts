@@ -1,6 +1,7 @@
 import type { Clock } from "../../clock.ts";
 import type { ReplicationJobSpec } from "../../crds/index.ts";
 import type { ErrorClass } from "../../errors.ts";
+import type { LetGo } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";
 import type { Retention } from "./planner.ts";
@@ -35,7 +36,7 @@ export interface ReplicationParts {
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly target: Omit<ReplicationTarget, "remove">;
   /** Quiesces a running guest and returns a function that resumes it. That function is always called, even if the snapshot fails. */
-  readonly quiesce: (level: QuiesceLevel) => Promise<() => Promise<void>>;
+  readonly quiesce: (level: QuiesceLevel) => Promise<LetGo>;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */

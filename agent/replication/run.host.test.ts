@@ -116,6 +116,17 @@ describe("a run", { skip }, () => {
     assert.deepEqual(events, ["Freeze", "let go", "send"]);
   });
 
+  test("neither sends nor keeps snapshots between which the guest went on, and tries three times", async () => {
+    let slow = 5;
+    const quiesce = async () => async () => {
+      if (slow-- > 0) throw new QuorateError("SnapshotsTooSlow", "it went on");
+    };
+    failed(await run({ quiesce }), "SnapshotsTooSlow");
+    assert.deepEqual(await snapshots(lab.n1, root), []);
+    const { snapshot } = succeeded(await run({ quiesce }));
+    assert.deepEqual(await snapshots(lab.n2, root), [snapshot]);
+  });
+
   test("keeps as many snapshots as the retention says, the user's and the other job's besides", async () => {
     const mine = anyZfs.skip ? [] : ["0"];
     for (const name of mine) await lab.n1.machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@${name}`);

@@ -30,8 +30,16 @@ export async function replicate(
   signal?: AbortSignal,
 ): Promise<ReplicationResult> {
   const log = new RunLog(parts.clock ?? systemClock);
+  const run = () => new Run(request, parts, log, signal).execute();
+  // Slow snapshots get more time with each try.
+  const again = (error: unknown) => {
+    const { reason, message } = classify(error);
+    if (reason !== "SnapshotsTooSlow") throw error;
+    log.add(message);
+    return run();
+  };
   try {
-    const success = await new Run(request, parts, log, signal).execute();
+    const success = await run().catch(again).catch(again);
     return { outcome: "Succeeded", ...success, log: log.lines };
   } catch (error) {
     const aborted = new QuorateError("Aborted", `job ${request.job}: the run was aborted`);
@@ -184,7 +192,6 @@ class Run {
     const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
     const atOnce = volumes.length === 1 || (groups.length === 1 && (await groups[0]?.[0].atomicSnapshots()) === true);
     this.#signal?.throwIfAborted();
-    const startedMs = this.#clock.elapsedMs();
     const letGo = await this.#parts.quiesce(atOnce ? "Freeze" : "Pause");
     try {
       for (const [storage, group] of groups)
@@ -194,12 +201,21 @@ class Run {
           job,
         );
     } finally {
-      await letGo();
+      const held = await letGo().catch(async (error: unknown) => {
+        if (!atOnce) await this.#discard(volumes, name).catch(() => {});
+        throw error;
+      });
+      if (held !== undefined) this.#log.add(held);
     }
-    this.#log.add(
-      `snapshot ${name} of ${volumes.length} volume(s); the guest was held for ${this.#clock.elapsedMs() - startedMs} ms`,
-    );
+    this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);
     return name;
+  }
+
+  /** Snapshots of different moments are never sent. But the retention could keep them here, where they look like a set to go back to. */
+  async #discard(volumes: readonly VolumeRun[], name: string): Promise<void> {
+    const now = await this.#inspect();
+    for (const [i, { storage, ref }] of volumes.entries())
+      await storage.discard(ref, this.#request.job, now[i]?.versions.filter((version) => version.name === name) ?? []);
   }
 
   /** Checks the target's own list of versions. An acknowledgement alone is not enough. */

@@ -119,10 +119,9 @@ export class GuestUsers {
    * Makes the disks accessible to this user only, and lets it pass their folders. Files of an earlier run in the guest's own folder get the
    * user, too.
    */
-  async #give(user: number, { folder, disks }: Opens): Promise<void> {
+  async #give(user: number, { folder, disks: files }: Opens): Promise<void> {
     const owner = `${user}:${user}`;
     await this.#run("chown", "-R", "-h", "-P", "--", owner, folder);
-    const files = disks.filter((path) => !path.startsWith("/dev/"));
     if (files.length === 0) return;
     await this.#requireNobodys(files);
     await this.#run("chown", "-h", "--", owner, ...files);

@@ -21,33 +21,9 @@ const PAUSED = "/run/quorate/paused";
 /** Machines that are paused for snapshots. A mark on the host says which, so that none stays paused when an agent dies. */
 export class Pauses {
   readonly #options: PausesOptions;
-  /** Machines that a running snapshot has paused or is about to pause. */
-  readonly #held = new Set<string>();
 
   constructor(options: PausesOptions) {
     this.#options = options;
-  }
-
-  /** @returns lets the machine go on. @throws QuorateError Locked, NoAnswer */
-  async hold(guest: GuestDefinition): Promise<() => Promise<void>> {
-    const id = guestId(guest);
-    if (this.#held.has(id)) throw new QuorateError("Locked", `guest "${guest.name}" is paused for another snapshot`);
-    this.#held.add(id);
-    let paused = false;
-    try {
-      paused = await this.#pause(guest);
-    } finally {
-      if (!paused) this.#held.delete(id);
-    }
-    if (!paused) return async () => {};
-    return async () => {
-      try {
-        await this.#resume(guest);
-      } finally {
-        // If it is still paused, `resumeForgotten` takes over.
-        this.#held.delete(id);
-      }
-    };
   }
 
   /**
@@ -55,12 +31,9 @@ export class Pauses {
    * resumed.
    */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
-    if (this.#held.has(guestId(key)) || !(await this.#isMarked(key))) return false;
-    return this.#options.withQmp(key, async (qmp) => {
-      if (this.#held.has(guestId(key)) || !(await this.#isMarked(key))) return false;
-      await this.#continue(key, qmp);
-      return true;
-    });
+    if (!(await this.#isMarked(key))) return false;
+    await this.#options.withQmp(key, (qmp) => this.#continue(key, qmp));
+    return true;
   }
 
   /** The machine is started anew. Pauses of its earlier process no longer count. */
@@ -68,31 +41,30 @@ export class Pauses {
     await this.#options.host.removeFile(mark(key));
   }
 
-  /** @returns false for a machine that does not run, or that a person paused. Those are left alone. */
-  async #pause(guest: GuestDefinition): Promise<boolean> {
-    const { host, state: stateOf, withQmp } = this.#options;
+  /** True for a machine that does not run, or that a person paused. @throws QuorateError Locked if that is not known */
+  async isLeftAlone(guest: GuestDefinition): Promise<boolean> {
     // The mark is read before the state: if the mark is gone, the machine has already been resumed.
     const forgotten = await this.#isMarked(guest);
-    const { state, message } = await stateOf(guest);
-    if (state === "Stopped" || (state === "Paused" && !forgotten)) return false;
+    const { state, message } = await this.#options.state(guest);
+    if (state === "Stopped" || (state === "Paused" && !forgotten)) return true;
     if (state !== "Running" && state !== "Paused") {
       throw new QuorateError("Locked", `guest "${guest.name}" cannot be paused, it is ${state}: ${message ?? ""}`);
     }
-    try {
-      await withQmp(guest, async (qmp) => {
-        // The mark is written before the pause. If the agent dies in between, the next one finds it.
-        await host.writeFileAtomic(mark(guest), "", { mode: 0o600 });
-        await qmp.command("stop", undefined, TIMEOUT_MS);
-      });
-    } catch (error) {
-      await this.#resume(guest).catch(() => {});
-      throw error;
-    }
-    return true;
+    return false;
+  }
+
+  /** Afterwards all writes of the guest are on its disks, and it makes no new ones. Call `resume` even if this fails. */
+  async pause(key: GuestKey): Promise<void> {
+    const { host, withQmp } = this.#options;
+    await withQmp(key, async (qmp) => {
+      // The mark is written before the pause. If the agent dies in between, the next one finds it.
+      await host.writeFileAtomic(mark(key), "", { mode: 0o600 });
+      await qmp.command("stop", undefined, TIMEOUT_MS);
+    });
   }
 
   /** Repeated at once when the busy host was too slow, because the guest stands still. */
-  async #resume(key: GuestKey): Promise<void> {
+  async resume(key: GuestKey): Promise<void> {
     const { clock, withQmp } = this.#options;
     for (let attempt = 1; ; attempt++) {
       try {

@@ -1,6 +1,7 @@
 import type { GuestDefinition, MachineDefinition } from "../driver.ts";
 import { guestId, imageFile, invalid, macAddressOf, tapName } from "../names.ts";
 import { bootVolumes } from "../volumes.ts";
+import { AGENT_SOCKET } from "./guest-agent.ts";
 
 /** A disk as QEMU is to open it. */
 export interface Disk {
@@ -8,6 +9,8 @@ export interface Disk {
   readonly path: string;
   /** False where the file system has no O_DIRECT: then every write waits for the disk instead. */
   readonly direct: boolean;
+  /** A block device, not a file. */
+  readonly block?: boolean;
 }
 
 export interface Accelerator {
@@ -18,6 +21,10 @@ export interface Accelerator {
 
 const MIB = 1024 * 1024;
 const COMMAND_LINE = "console=ttyS0";
+const AGENT_CHANNEL = [
+  ...["-chardev", `socket,id=agent,path=${AGENT_SOCKET},server=on,wait=off`],
+  ...["-device", "virtio-serial-pci", "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0"],
+];
 
 /**
  * QEMU's arguments for a machine. Sockets and logs are named relative to the folder it is started in. What a user wrote
@@ -52,6 +59,8 @@ export function qemuArguments(
         }),
       ],
     ]),
+    // The last device, so that the others keep their addresses. The guest names its interfaces after them.
+    ...(machine.agent === true ? AGENT_CHANNEL : []),
     ...kernelArguments(machine),
   ];
 }
@@ -65,9 +74,9 @@ function acceleration({ type, bufferMiB = 64 }: Accelerator): string[] {
  * With O_DIRECT nothing is kept in the host's memory; without it every write is on the disk before it is acknowledged.
  * @param bootIndex 1: it is tried first. 0: the machine does not boot from it.
  */
-function diskArguments({ volume, path, direct }: Disk, index: number, bootIndex: number): string[] {
+function diskArguments({ volume, path, direct, block }: Disk, index: number, bootIndex: number): string[] {
   const file = {
-    driver: "file",
+    driver: block === true ? "host_device" : "file",
     filename: path,
     aio: "threads",
     discard: "unmap",

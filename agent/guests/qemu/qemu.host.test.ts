@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, globSync, statSync } from "node:fs";
+import { connect } from "node:net";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
+import { ManualClock } from "../../../kube/testing/manual-clock.ts";
 import type { StorageDriver } from "../../storage/index.ts";
 import { type StorageHost, startZfsFuseHost, until, zfsFuseMissing } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
@@ -70,6 +74,8 @@ const stateOf = async (guest: GuestDefinition): Promise<GuestStatus> => {
   assert.ok(state);
   return state;
 };
+/** An agent for which no time passes: a busy machine does not end its holds. */
+const patient = () => new Guests({ host, storage: () => storage, clock: new ManualClock() });
 const consoleSays = (text: string) =>
   until(
     `"${text}" on the console`,
@@ -252,7 +258,7 @@ describe("a machine", { skip }, () => {
 describe("a pause", { skip }, () => {
   test("holds the guest for a snapshot and lets it go on", async () => {
     await guests.start(web1);
-    const letGo = await guests.quiesce(web1, "Pause");
+    const letGo = await patient().quiesce(web1, "Pause");
     assert.equal((await stateOf(web1)).state, "Paused");
     await letGo();
     assert.equal((await stateOf(web1)).state, "Running");
@@ -261,8 +267,7 @@ describe("a pause", { skip }, () => {
 
   test("that a dead agent left behind is ended by the next one, and only that", async () => {
     await guests.start(web1);
-    const dead = new Guests({ host, storage: () => storage, accelerator: "TCG" });
-    await dead.quiesce(web1, "Pause");
+    await patient().quiesce(web1, "Pause");
     const next = new Guests({ host, storage: () => storage, accelerator: "TCG" });
     assert.deepEqual(await next.resumeForgotten(), ["lab.web1"]);
     assert.equal((await stateOf(web1)).state, "Running");
@@ -278,6 +283,79 @@ describe("a pause", { skip }, () => {
     await (await guests.quiesce(web1, "Pause"))();
     assert.equal((await stateOf(web1)).state, "Stopped");
   });
+});
+
+test("the guest agent freezes the file system for a snapshot, and it is always thawed", {
+  skip,
+  timeout: 240_000,
+}, async () => {
+  const volume = { storage: "tank", vmid: 100, volume: "agent", sizeBytes: 48 * MIB };
+  const guest = { ...web1, volumes: [volume], machine: { ...web1.machine, image: "tiny-agent", agent: true } };
+  await guests.provision(guest, new Set(["agent"]));
+  const { path } = await storage.activate(volume);
+  const isClean = async (disk: string) => !(await sh(`dumpe2fs -h ${disk}`)).includes("needs_recovery");
+  const type = async (line: string) => {
+    const input = `${line} && echo done-$((6*7))\n`;
+    await sh(`truncate -s 0 ${FOLDER}/console.log`);
+    const terminal = connect(host.path(`${FOLDER}/console.sock`)).resume();
+    terminal.write(input);
+    await consoleSays("done-42").finally(() => terminal.destroy());
+  };
+  await sh(`rm -f ${FOLDER}/console.log`);
+  await guests.start(guest);
+  await consoleSays("READY");
+  await type("until ls -l /proc/$(pidof qemu-ga)/fd | grep vport; do sleep 1; done");
+  assert.equal(await isClean(path), false);
+
+  const letGo = await patient().quiesce(guest, "Freeze");
+  await zfs.zfs("snapshot", "tank/guests/vm-100-agent@frozen");
+  assert.equal(await letGo(), "the guest was frozen for 0 ms");
+  assert.equal(await isClean(path), false);
+  await zfs.zfs("clone", "-o", "mountpoint=/run/frozen", "tank/guests/vm-100-agent@frozen", "tank/guests/frozen");
+  assert.equal(await isClean("/run/frozen/disk.raw"), true);
+  await sh("e2fsck -fn /run/frozen/disk.raw");
+
+  const killed = fork(join(import.meta.dirname, "../testing/killed-in-hold.ts"), [
+    host.path("/"),
+    JSON.stringify(guest),
+  ]);
+  assert.deepEqual(await once(killed, "exit"), [null, "SIGKILL"]);
+  assert.deepEqual([(await stateOf(guest)).state, await isClean(path)], ["Paused", true]);
+  assert.deepEqual(await patient().resumeForgotten(), ["lab.web1"]);
+
+  // The freeze works only after it was given up. Nobody looks for forgotten guests here.
+  await type("printf '#!/bin/sh\\n[ $1 = thaw ] && echo THAWED >/dev/console || sleep 2' >/etc/freeze-hook");
+  await sh(`truncate -s 0 ${FOLDER}/console.log`);
+  assert.match(String(await (await guests.quiesce(guest, "Freeze"))()), /paused .* not frozen: .* did not answer/);
+  await consoleSays("THAWED");
+  await type("touch /data/written");
+});
+
+test("a machine runs on a block device as its own user, who keeps no way to open it", { skip }, async (t) => {
+  const link = `/dev/quorate-test-${process.pid}`;
+  const nodes = `/dev/quorate-${userOf(102)}`;
+  const guest = {
+    ...web1,
+    vmid: 102,
+    machine: {},
+    volumes: [{ storage: "tank", vmid: 102, volume: "root", sizeBytes: MIB }],
+  };
+  const block = { activate: async () => ({ path: link }) } as unknown as StorageDriver;
+  const agent = new Guests({ host, storage: () => block, accelerator: "TCG" });
+  // The link leads to another number at the second start.
+  for (const name of ["first", "second"]) {
+    await sh(`echo ${bootSector(`${name} device`)} | base64 -d >/run/${name}; truncate -s 1M /run/${name}`);
+    const device = await sh(`losetup --find --show /run/${name}`);
+    t.after(() => sh(`losetup --detach ${device}; rm -f ${link}`));
+    await sh(`ln -sf ${device} ${link}; mkdir ${nodes}; touch ${nodes}/of-a-dead-agent`);
+    await agent.start(guest, undefined, async () => assert.match(await sh(`ls ${nodes}`), /^7-\d+$/));
+    await consoleSays(`${name} device`);
+    assert.deepEqual(agent.confinement, {});
+    assert.equal(await sh(`find /dev -xdev -uid ${userOf(102)}`), "");
+    await agent.stop(guest, { timeoutSeconds: 0 });
+  }
+  await assert.rejects(agent.start({ ...guest, machine: { kernel: "nope" } }), { reason: "ImageMissing" });
+  assert.equal(await host.folders.isThere(nodes), false);
 });
 
 describe("a start is refused", { skip }, () => {
@@ -338,7 +416,7 @@ test("a guest that prints without end fills what is its own, and nothing of the 
 
 function newestImages(): string | undefined {
   const cache = process.env.QUORATE_CACHE ?? join(homedir(), ".cache/quorate");
-  return globSync(join(cache, "lab-guests/tiny-*/tiny.raw"))
+  return globSync(join(cache, "lab-guests/tiny-*/tiny-agent.raw"))
     .map((file) => join(file, ".."))
     .toSorted((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)
     .at(-1);

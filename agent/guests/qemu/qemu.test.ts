@@ -3,6 +3,9 @@ import { existsSync, mkdirSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, mock, test } from "node:test";
+import { ManualClock } from "../../../kube/testing/manual-clock.ts";
+import { until } from "../../../kube/testing/until.ts";
+import { withShortPath } from "../../host/index.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import type { GuestDefinition } from "../driver.ts";
 import { Guests } from "../guests.ts";
@@ -68,6 +71,7 @@ class PlayedQemu {
 let host: FakeHost;
 let qemu: PlayedQemu;
 let guests: Guests;
+let clock: ManualClock;
 const isMarked = () => existsSync(host.path("/run/quorate/paused/lab.web1"));
 
 beforeEach(() => {
@@ -76,7 +80,8 @@ beforeEach(() => {
     .on(["systemctl", "list-units"], `${UNIT} loaded active running\n`);
   mkdirSync(join(host.path("/"), FOLDER), { recursive: true });
   qemu = new PlayedQemu(host.path(FOLDER));
-  guests = new Guests({ host, storage: () => undefined });
+  clock = new ManualClock();
+  guests = new Guests({ host, storage: () => undefined, clock });
 });
 
 afterEach(() => {
@@ -86,6 +91,12 @@ afterEach(() => {
 });
 
 describe("a machine that was paused for a snapshot", () => {
+  beforeEach(() => {
+    // The short waits between tries pass by themselves. The limit of a hold does not.
+    const sleep = clock.sleep.bind(clock);
+    clock.sleep = async (ms, signal) => (signal === undefined ? undefined : sleep(ms, signal));
+  });
+
   test("goes on when it hears of it only at another try", async () => {
     const letGo = await guests.quiesce(web1, "Pause");
     assert.equal(qemu.status, "paused");
@@ -134,10 +145,12 @@ describe("a machine that was paused for a snapshot", () => {
 
   test("is paused for one snapshot at a time", async () => {
     const letGo = await guests.quiesce(web1, "Pause");
-    await assert.rejects(guests.quiesce(web1, "Pause"), { reason: "Locked" });
-    assert.equal(qemu.status, "paused");
+    const second = guests.quiesce(web1, "Pause");
+    await guests.states([web1]);
     await letGo();
-    await (await guests.quiesce(web1, "Pause"))();
+    const letGoAgain = await second;
+    assert.deepEqual(qemu.heard, ["stop", "cont", "stop"]);
+    await letGoAgain();
   });
 
   test("by a person stays paused", async () => {
@@ -146,5 +159,109 @@ describe("a machine that was paused for a snapshot", () => {
     assert.deepEqual(await guests.resumeForgotten(), []);
     assert.equal(qemu.status, "paused");
     assert.deepEqual(qemu.heard, []);
+  });
+});
+
+describe("snapshots that take longer than a second", () => {
+  const taking = async (ms: number, level: "Freeze" | "Pause") => {
+    const letGo = await guests.quiesce(web1, level);
+    await clock.advance(ms);
+    return letGo();
+  };
+
+  test("let the guest go on, and their late end does not end the next hold", async () => {
+    const first = await guests.quiesce(web1, "Pause");
+    await clock.advance(1_000);
+    await until("it goes on", () => qemu.status === "running");
+    const second = await guests.quiesce(web1, "Pause");
+    await assert.rejects(first(), { reason: "SnapshotsTooSlow" });
+    assert.equal(qemu.status, "paused");
+    await second();
+  });
+
+  test("get more time until they succeed, and lose it when the pool is fast again", async () => {
+    await assert.rejects(taking(5_000, "Pause"), { message: /after 1000 ms.*for 4000 ms/ });
+    await assert.rejects(taking(5_000, "Pause"), { message: /after 4000 ms.*for 10000 ms/ });
+    assert.equal(await taking(5_000, "Pause"), "the guest was paused for 5000 ms");
+    for (let i = 0; i < 22; i++) await taking(10, "Pause");
+    await assert.rejects(taking(5_000, "Pause"), { message: /after 1000 ms/ });
+  });
+
+  test("are good all the same if they are atomic, and never get more time", async () => {
+    for (let i = 0; i < 2; i++) assert.match(String(await taking(5_000, "Freeze")), /for 1000 ms; .* power cut/);
+  });
+});
+
+test("a machine that cannot be held gets only an atomic snapshot", async () => {
+  qemu.status = "io-error";
+  await assert.rejects(guests.quiesce(web1, "Pause"), { reason: "Locked" });
+  assert.match(String(await (await guests.quiesce(web1, "Freeze"))()), /not held: .*io-error/);
+});
+
+describe("a guest agent", () => {
+  const guest = { ...web1, machine: { agent: true } };
+  const held = async (level: "Freeze" | "Pause") => String(await (await guests.quiesce(guest, level))());
+  let answers: Record<string, string>;
+  let server: Server;
+
+  beforeEach(async () => {
+    answers = { status: '{"return": "thawed"}\n', freeze: '{"return": 1}\n', thaw: '{"return": 1}\n' };
+    server = createServer((socket) => {
+      socket.on("error", () => {});
+      socket.setEncoding("latin1").on("data", (text: string) => {
+        for (const [, id, verb = ""] of text.matchAll(/"id":(\d+)|fsfreeze-(\w+)/g)) {
+          if (id === undefined) qemu.heard.push(verb);
+          // The greeting comes after the remains of an earlier connection.
+          socket.write(answers[verb] ?? `{"return": 1}\n{"ret\xff{"return": ${id}}\n`, "latin1");
+        }
+      });
+    });
+    await withShortPath(host.path(FOLDER), "agent.sock", async (path) => server.listen(path));
+  });
+  afterEach(() => server.close());
+
+  test("freezes instead of a pause, or around it where snapshots are not atomic", async () => {
+    await held("Freeze");
+    assert.deepEqual(qemu.heard.splice(0), ["status", "freeze", "thaw"]);
+    await held("Pause");
+    assert.deepEqual(qemu.heard, ["status", "freeze", "stop", "cont", "thaw"]);
+  });
+
+  for (const [verb, heard] of [
+    ["status", ["status", "stop", "cont"]],
+    ["freeze", ["status", "freeze", "thaw", "stop", "cont"]],
+  ] as const)
+    test(`that does not answer to ${verb} is given up after a second`, async () => {
+      answers[verb] = "";
+      const said = held("Freeze");
+      await until("it is asked", () => qemu.heard.includes(verb));
+      await clock.advance(1_000);
+      assert.match(await said, /paused .* not frozen: .* did not answer/);
+      assert.deepEqual(qemu.heard, heard);
+      await clock.advance(15_000);
+    });
+
+  test("is told to thaw until it confirms it, also by the next agent", async () => {
+    answers.thaw = "null\n";
+    assert.match(await held("Freeze"), /thaw is repeated/);
+    const next = new Guests({ host, storage: () => undefined, clock });
+    assert.deepEqual(await next.resumeForgotten(), []);
+    answers.thaw = '{"return": 1}\n';
+    assert.deepEqual(await next.resumeForgotten(), ["lab.web1"]);
+    assert.deepEqual(await next.resumeForgotten(), []);
+  });
+
+  test("that somebody else told to freeze is not thawed", async () => {
+    answers.status = '{"return": "frozen"}\n';
+    await held("Freeze");
+    await guests.resumeForgotten();
+    assert.deepEqual(qemu.heard, ["status", "stop", "cont"]);
+  });
+
+  test("fills neither the memory nor the log", async () => {
+    answers.status = "x".repeat(1 << 20);
+    assert.match(await held("Freeze"), /sends too much/);
+    answers.status = `${JSON.stringify({ error: { desc: "\n\x1b[2J".repeat(500) } })}\n`;
+    assert.match(await held("Freeze"), /^[ -~]{100,200}$/);
   });
 });

@@ -10,20 +10,24 @@ import type {
   GuestProcess,
   GuestState,
   GuestStatus,
+  LetGo,
   MachineDefinition,
   StopOptions,
   Suspects,
 } from "../driver.ts";
 import { guestId, imageFile, runtimeFolder, unitOf } from "../names.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
-import { storageOf } from "../volumes.ts";
+import { blockDevice, storageOf } from "../volumes.ts";
+import { answerWithin } from "./answer-within.ts";
 import { HostConfinement } from "./confinement.ts";
+import { makeDeviceNode, removeDeviceNodes } from "./device-nodes.ts";
 import { GuestUsers, type Opens } from "./guest-user.ts";
-import { Pauses } from "./pauses.ts";
 import { type Accelerator, type Disk, qemuArguments } from "./qemu-args.ts";
 import { QmpClient } from "./qmp.ts";
 import { cutConsoleLog, makeRuntimeFolder } from "./runtime-folder.ts";
+import { SnapshotHolds } from "./snapshot-holds.ts";
 import { plug, unplug } from "./taps.ts";
+import { Turns } from "./turns.ts";
 
 export interface QemuOptions {
   readonly host: Host;
@@ -70,8 +74,8 @@ export class QemuDriver implements GuestDriver {
   readonly #confinement: HostConfinement;
   readonly #users: GuestUsers;
   readonly #clock: Clock;
-  readonly #turns = new Map<string, Promise<unknown>>();
-  readonly #pauses: Pauses;
+  readonly #turns = new Turns();
+  readonly #holds: SnapshotHolds;
   readonly #asked = new Map<string, Promise<string>>();
 
   constructor(options: QemuOptions) {
@@ -81,7 +85,7 @@ export class QemuDriver implements GuestDriver {
     this.#confinement = new HostConfinement(options.host);
     this.#users = new GuestUsers(options.host);
     this.#clock = options.clock ?? systemClock;
-    this.#pauses = new Pauses({
+    this.#holds = new SnapshotHolds({
       host: options.host,
       clock: this.#clock,
       state: async (guest) => this.#state(guest, await this.#units.status(unitOf(guest))),
@@ -139,10 +143,9 @@ export class QemuDriver implements GuestDriver {
 
   /** A machine that does not answer does not hold up the others. The next call tries it again. */
   async resumeForgotten(): Promise<string[]> {
-    const resumed: string[] = [];
-    for (const key of await this.listRunning())
-      if (await this.#pauses.resumeForgotten(key).catch(() => false)) resumed.push(guestId(key));
-    return resumed;
+    const running = await this.listRunning();
+    const resumed = await Promise.all(running.map((key) => this.#holds.resumeForgotten(key).catch(() => false)));
+    return running.filter((_, i) => resumed[i]).map(guestId);
   }
 
   /** Cuts console logs that have grown, to make room. A failure does not hold up the others. */
@@ -169,19 +172,28 @@ export class QemuDriver implements GuestDriver {
   }
 
   async start(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    const unit = unitOf(guest);
-    const { active } = await this.#units.status(unit);
+    const { active } = await this.#units.status(unitOf(guest));
     if (active === "active") return this.#untilAnswering(guest, signal);
     if (active !== "inactive" && active !== "failed") {
       throw new QuorateError("Locked", `guest "${guest.name}" is ${active} on this host`);
     }
+    // An agent that died during a start has left some.
+    await removeDeviceNodes(this.#host, guest.vmid);
+    try {
+      await this.#launch(guest, signal, launch);
+    } finally {
+      await removeDeviceNodes(this.#host, guest.vmid);
+    }
+  }
+
+  async #launch(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
     const disks: Disk[] = [];
     for (const ref of guest.volumes) disks.push(await this.#disk(guest, ref));
     await this.#requireImages(guest);
     const how = { accelerator: await this.#accelerator(), machineType: this.#options.machineType ?? "q35" };
     const args = qemuArguments(guest, disks, how);
     const folder = await makeRuntimeFolder(this.#host, guest);
-    await this.#pauses.forget(guest);
+    await this.#holds.forget(guest);
     const paths = disks.map(({ path }) => path);
     const as = await this.#users.of(guest.vmid, { folder, disks: paths, ...opens(guest, how.accelerator) });
     const root = as.user === undefined;
@@ -190,7 +202,7 @@ export class QemuDriver implements GuestDriver {
     await launch?.();
     signal?.throwIfAborted();
     await this.#units.start({
-      name: unit,
+      name: unitOf(guest),
       description: `Quorate guest ${guestId(guest)}`,
       folder,
       log: "qemu.log",
@@ -225,9 +237,8 @@ export class QemuDriver implements GuestDriver {
     await unplug(this.#host, key.vmid, key.machine?.networks ?? []);
   }
 
-  /** With `Pause`: all writes of the guest are on its disks, and it makes no new ones until the returned function is called. */
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<() => Promise<void>> {
-    return level === "Freeze" ? async () => {} : this.#pauses.hold(guest);
+  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
+    return this.#holds.hold(guest, level);
   }
 
   async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
@@ -253,15 +264,7 @@ export class QemuDriver implements GuestDriver {
     const id = guestId(guest);
     const asked = this.#asked.get(id) ?? this.#withQmp(guest, queryStatus).finally(() => this.#asked.delete(id));
     this.#asked.set(id, asked);
-    const late = new AbortController();
-    const tooLate = this.#clock.sleep(ANSWER_WITHIN_MS, late.signal).then(() => {
-      throw new QuorateError("NoAnswer", `QEMU of ${id} did not answer in ${ANSWER_WITHIN_MS} ms`);
-    });
-    try {
-      return await Promise.race([asked, tooLate]);
-    } finally {
-      late.abort();
-    }
+    return answerWithin(this.#clock, ANSWER_WITHIN_MS, `QEMU of ${id}`, asked);
   }
 
   /** Repeated, because a booting guest misses the first press. */
@@ -320,6 +323,9 @@ export class QemuDriver implements GuestDriver {
   /** Checks that every volume exists, is writable and belongs to this node. Otherwise nothing is started. */
   async #disk(guest: GuestDefinition, ref: VolumeRef): Promise<Disk> {
     const { path } = await storageOf(guest, ref, this.#options.storage).activate(ref, guest.uid);
+    const device = await blockDevice(this.#host, path);
+    if (device !== undefined)
+      return { volume: ref.volume, path: await makeDeviceNode(this.#host, ref, device), direct: true, block: true };
     const read = [`if=${path}`, "of=/dev/null", "bs=4096", "count=1", "iflag=direct", "status=none"];
     const { exitCode } = await this.#host.run("dd", read, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
     return { volume: ref.volume, path, direct: exitCode === 0 };
@@ -345,17 +351,12 @@ export class QemuDriver implements GuestDriver {
 
   /** One connection to a guest at a time: QEMU serves only one. */
   async #withQmp<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
-    const id = guestId(key);
-    const turn = (this.#turns.get(id) ?? Promise.resolve()).then(async () => {
+    const endTurn = await this.#turns.take(key);
+    try {
       using qmp = await QmpClient.connect(this.#host.path(runtimeFolder(key)), "qmp.sock");
       return await work(qmp);
-    });
-    const settled = turn.catch(() => {});
-    this.#turns.set(id, settled);
-    try {
-      return await turn;
     } finally {
-      if (this.#turns.get(id) === settled) this.#turns.delete(id);
+      endTurn();
     }
   }
 

@@ -6,7 +6,7 @@ export const MACHINE: GuestShape = {
     service === undefined && machine?.driver === "QEMU" ? { namespace, name, machine: {} } : undefined,
   definition: ({ spec: { service, machine } }) => {
     if (service !== undefined || machine?.driver !== "QEMU") return undefined;
-    const { image, kernel, initrd, commandLine, networks } = machine;
+    const { image, kernel, initrd, commandLine, networks, agent } = machine;
     return {
       machine: {
         ...(image === undefined ? {} : { image }),
@@ -14,6 +14,7 @@ export const MACHINE: GuestShape = {
         ...(initrd === undefined ? {} : { initrd }),
         ...(commandLine === undefined ? {} : { commandLine }),
         ...(networks === undefined ? {} : { networks }),
+        ...(agent === "Enabled" ? { agent: true } : {}),
       },
     };
   },

@@ -20,8 +20,6 @@ spec:
   validations:
     - expression: '!(object.spec.?machine.?driver.orValue('''') == ''Libvirt'')'
       message: 'spec.machine.driver: Libvirt has no effect in this version: the guest does not start; use QEMU'
-    - expression: '!(object.spec.?machine.?agent.orValue('''') == ''Enabled'')'
-      message: 'spec.machine.agent: Enabled has no effect in this version: a snapshot is of the moment, as after a power cut'
     - expression: '!(object.spec.?container.hasValue())'
       message: 'spec.container has no effect in this version: the guest does not start; use machine or service'
 ---

@@ -396,7 +396,7 @@ spec:
                       default: Disabled
                       description: >-
                         Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot. Default Disabled.
-                        Ignored by this version: a snapshot is of the moment, as after a power cut.
+                        The machine gets the channel to its agent at its next start.
                     xml:
                       type: string
                       minLength: 1

@@ -1,0 +1,15 @@
+import type { Clock } from "../../../clock.ts";
+import { QuorateError } from "../../../errors.ts";
+
+/** Stops waiting for an answer. The question itself stays open. @throws QuorateError NoAnswer */
+export async function answerWithin<T>(clock: Clock, ms: number, who: string, answer: Promise<T>): Promise<T> {
+  const answered = new AbortController();
+  const tooLate = clock.sleep(ms, answered.signal).then(() => {
+    throw new QuorateError("NoAnswer", `${who} did not answer in ${ms} ms`);
+  });
+  try {
+    return await Promise.race([answer, tooLate]);
+  } finally {
+    answered.abort();
+  }
+}

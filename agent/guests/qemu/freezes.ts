@@ -1,0 +1,95 @@
+import type { Clock } from "../../../clock.ts";
+import { QuorateError } from "../../../errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { GuestKey } from "../driver.ts";
+import { guestId, runtimeFolder } from "../names.ts";
+import { answerWithin } from "./answer-within.ts";
+import { GuestAgent } from "./guest-agent.ts";
+
+const ANSWER_WITHIN_MS = 1_000;
+/** After this time, a thaw is sent again on a new connection. A guest agent that was restarted has lost the first one. */
+const THAW_AGAIN_MS = 15_000;
+/** Holds a file for each machine that was told to freeze, until it has confirmed the thaw. */
+const FROZEN = "/run/quorate/frozen";
+
+/** File systems that guest agents freeze for snapshots. A mark on the host says whose, so that none stay frozen when Quorate's agent dies. */
+export class Freezes {
+  readonly #host: Host;
+  readonly #clock: Clock;
+  /** Connections from the freeze to the thaw. Without one, a guest agent cannot get rid of a late answer, and reads no further command. */
+  readonly #agents = new Map<string, GuestAgent>();
+  readonly #thaws = new Map<string, Promise<void>>();
+
+  constructor(host: Host, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  /**
+   * Freezes the machine's file systems. If that fails or takes too long, the thaw is on its way already.
+   * @param begins called at the moment from which the guest is held up
+   */
+  async freeze(key: GuestKey, begins: () => void): Promise<void> {
+    await this.thaw(key);
+    const agent = await this.#connect(key);
+    try {
+      // Only a guest agent that answers is told to freeze. Otherwise the command could wait for it, and work much later.
+      if ((await this.#inTime(agent.command("guest-fsfreeze-status"))) !== "thawed")
+        throw new QuorateError("Locked", "somebody else has told the guest agent to freeze");
+      await this.#host.writeFileAtomic(mark(key), "", { mode: 0o600, untilReset: true });
+    } catch (error) {
+      agent[Symbol.dispose]();
+      throw error;
+    }
+    this.#agents.set(guestId(key), agent);
+    begins();
+    try {
+      if ((await this.#inTime(agent.command("guest-fsfreeze-freeze"))) === 0)
+        throw new QuorateError("QmpRefused", "the guest agent found no file system that it can freeze");
+    } catch (error) {
+      // A freeze cannot be called off. But the thaw can wait right behind it.
+      this.#thawing(key).catch(() => {});
+      throw error;
+    }
+  }
+
+  /** @returns false if there was nothing to thaw. @throws QuorateError if the guest does not confirm it soon. The thaw then stays on its way. */
+  async thaw(key: GuestKey): Promise<boolean> {
+    if ((await this.#host.readFile(mark(key))) === undefined && !this.#thaws.has(guestId(key))) return false;
+    await this.#inTime(this.#thawing(key));
+    return true;
+  }
+
+  /** The machine is thawed, or is started anew. */
+  async forget(key: GuestKey): Promise<void> {
+    this.#agents.delete(guestId(key));
+    await this.#host.removeFile(mark(key));
+  }
+
+  /** One thaw at a time: QEMU serves only one connection. */
+  #thawing(key: GuestKey): Promise<void> {
+    const id = guestId(key);
+    const thaw = this.#thaws.get(id) ?? this.#sendThaw(key).finally(() => this.#thaws.delete(id));
+    this.#thaws.set(id, thaw);
+    return thaw;
+  }
+
+  async #sendThaw(key: GuestKey): Promise<void> {
+    using agent = this.#agents.get(guestId(key)) ?? (await this.#connect(key));
+    this.#agents.delete(guestId(key));
+    await this.#inTime(agent.command("guest-fsfreeze-thaw"), THAW_AGAIN_MS);
+    await this.forget(key);
+  }
+
+  #connect(key: GuestKey): Promise<GuestAgent> {
+    return GuestAgent.connect(this.#host.path(runtimeFolder(key)));
+  }
+
+  #inTime<T>(answer: Promise<T>, ms = ANSWER_WITHIN_MS): Promise<T> {
+    return answerWithin(this.#clock, ms, "the guest agent", answer);
+  }
+}
+
+function mark(key: GuestKey): string {
+  return `${FROZEN}/${guestId(key)}`;
+}

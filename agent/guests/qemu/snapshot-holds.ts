@@ -1,0 +1,133 @@
+import type { Clock } from "../../../clock.ts";
+import { classify, QuorateError } from "../../../errors.ts";
+import type { GuestDefinition, GuestKey, LetGo } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { Freezes } from "./freezes.ts";
+import { Pauses, type PausesOptions } from "./pauses.ts";
+import { Turns } from "./turns.ts";
+
+const LIMIT_MS = 1_000;
+
+interface Hold {
+  sinceMs?: number;
+  frozen: boolean;
+  paused: boolean;
+  /** For the log of the run. */
+  readonly notes: string[];
+}
+
+/** Holds machines still for snapshots: one hold of a machine at a time, and each for a limited time. */
+export class SnapshotHolds {
+  readonly #clock: Clock;
+  readonly #pauses: Pauses;
+  readonly #freezes: Freezes;
+  readonly #turns = new Turns();
+  /** The limit of a machine's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow pool gets copies too. */
+  readonly #limits = new Map<string, number>();
+
+  constructor(options: PausesOptions) {
+    this.#clock = options.clock;
+    this.#pauses = new Pauses(options);
+    this.#freezes = new Freezes(options.host, options.clock);
+  }
+
+  /** See `GuestDriver.quiesce`. */
+  async hold(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
+    const endTurn = await this.#turns.take(guest);
+    const hold: Hold = { frozen: false, paused: false, notes: [] };
+    const release = () => this.#release(guest, hold).finally(endTurn);
+    try {
+      await this.#begin(guest, level, hold);
+    } catch (error) {
+      await release().catch(() => {});
+      if (level === "Pause") throw error;
+      return async () => `the guest was not held: ${classify(error).message}`;
+    }
+    const { sinceMs } = hold;
+    if (sinceMs === undefined) {
+      endTurn();
+      return async () => undefined;
+    }
+    const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
+    const heldMs = () => this.#clock.elapsedMs() - sinceMs;
+    const done = new AbortController();
+    // A slow guest must leave the snapshots some time.
+    const ended = this.#clock
+      .sleep(Math.max(limitMs - heldMs(), limitMs / 2), done.signal)
+      .catch(() => {})
+      .then(async () => {
+        const early = !done.signal.aborted;
+        const afterMs = heldMs();
+        await release();
+        return { early, afterMs };
+      });
+    // A failure is told when the caller lets go.
+    ended.catch(() => {});
+    return async () => {
+      done.abort();
+      const neededMs = heldMs();
+      const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * neededMs, 4 * limitMs)));
+      if (level === "Pause") this.#limits.set(guestId(guest), nextMs);
+      const { early, afterMs } = await ended;
+      if (early && level === "Pause") throw tooSlow(guest, afterMs, neededMs, nextMs);
+      if (early) hold.notes.push("it went on before the snapshot was done, which is like a disk after a power cut");
+      const how = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
+      return [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
+    };
+  }
+
+  /** Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything. */
+  async resumeForgotten(key: GuestKey): Promise<boolean> {
+    if (this.#turns.isTaken(key)) return false;
+    const endTurn = await this.#turns.take(key);
+    try {
+      const resumed = await this.#pauses.resumeForgotten(key);
+      return (await this.#freezes.thaw(key)) || resumed;
+    } finally {
+      endTurn();
+    }
+  }
+
+  /** The machine is started anew. Holds of its earlier process no longer count. */
+  async forget(key: GuestKey): Promise<void> {
+    await this.#pauses.forget(key);
+    await this.#freezes.forget(key);
+  }
+
+  async #begin(guest: GuestDefinition, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
+    if (await this.#pauses.isLeftAlone(guest)) return;
+    const begins = () => {
+      hold.sinceMs ??= this.#clock.elapsedMs();
+    };
+    if (guest.machine?.agent === true) {
+      try {
+        await this.#freezes.freeze(guest, begins);
+        hold.frozen = true;
+      } catch (error) {
+        hold.notes.push(`not frozen: ${classify(error).message}`);
+      }
+    }
+    // A frozen guest still writes to disks without a mounted file system. So only a pause gives several snapshots one moment.
+    if (hold.frozen && level === "Freeze") return;
+    begins();
+    // Set before: a command without an answer may have worked.
+    hold.paused = true;
+    await this.#pauses.pause(guest);
+  }
+
+  /** In this order, because a paused guest cannot thaw. What fails here is left to `resumeForgotten`. */
+  async #release(key: GuestKey, { paused, frozen, notes }: Hold): Promise<void> {
+    if (paused) await this.#pauses.resume(key);
+    if (!frozen) return;
+    await this.#freezes.thaw(key).catch((error: unknown) => {
+      notes.push(`the thaw is repeated until it is confirmed: ${classify(error).message}`);
+    });
+  }
+}
+
+function tooSlow({ name }: GuestKey, afterMs: number, neededMs: number, nextMs: number): QuorateError {
+  return new QuorateError(
+    "SnapshotsTooSlow",
+    `guest "${name}" went on after ${afterMs} ms, but its snapshots took ${neededMs} ms and may show different moments. The next try may pause it for ${nextMs} ms`,
+  );
+}
