@@ -176,7 +176,7 @@ describe("blocks", kernelZfs, () => {
   test("go as they are stored, compressed and large, there and back", async () => {
     await shell(lab.n1, "zfs set compression=zstd recordsize=1M tank/guests");
     await makeVolume();
-    await shell(lab.n1, `yes | dd of=${diskOf(root)} bs=1M count=8 iflag=fullblock conv=notrunc,fsync`);
+    await shell(lab.n1, `yes "$(seq 100)" | dd of=${diskOf(root)} bs=1M count=8 iflag=fullblock conv=notrunc,fsync`);
     assert.ok(succeeded(await run()).bytes < MIB);
     await shell(lab.n1, "zfs inherit compression tank/guests; zfs inherit recordsize tank/guests");
     const { path } = await lab.n2.storage.activate(root, root.guest);
