@@ -1,5 +1,6 @@
 import type { Host } from "../host/index.ts";
 import type { VersionRef } from "../storage/index.ts";
+import { Turns } from "../turns.ts";
 
 /**
  * What the runs of one guest share on their source. They send at the same time, but take turns to make, mark and remove versions. So each sees the
@@ -8,7 +9,7 @@ import type { VersionRef } from "../storage/index.ts";
 export class SourceTurns {
   static readonly #all = new WeakMap<Host, Map<number, SourceTurns>>();
   readonly #inUse = new Set<readonly VersionRef[]>();
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Turns();
 
   static of(host: Host, vmid: number): SourceTurns {
     const ofHost = SourceTurns.#all.get(host) ?? new Map<number, SourceTurns>();
@@ -18,9 +19,7 @@ export class SourceTurns {
   }
 
   take<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(work, work);
-    this.#last = done;
-    return done;
+    return this.#turns.run("source", work);
   }
 
   /** A run is going to send these versions. @returns what to call when it is over */

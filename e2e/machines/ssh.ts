@@ -12,8 +12,6 @@ const SERVER = "exec /usr/sbin/sshd -i -f /dev/null -o MaxSessions=100 <>/dev/vi
 export async function openSsh(machine: Machine): Promise<string[]> {
   const [key, control] = [`${machine.line}.key`, `${machine.line}.ssh`];
   const shared = ["-F", "/dev/null", "-o", "LogLevel=ERROR", "-S", control];
-  // After a reset of the machine, the old connection still has the line.
-  if (existsSync(control)) await run(["ssh", ...shared, "-O", "exit", "machine"]);
   if (!existsSync(key)) await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
   // Bash would take longer to start than most commands.
   await machine.run(["sh", "-ec", "mkdir -p /run/sshd /root/.ssh; usermod -s /bin/sh root"]);
@@ -22,6 +20,9 @@ export async function openSsh(machine: Machine): Promise<string[]> {
     `ProxyCommand=socat - UNIX-CONNECT:${machine.line}`,
     "StrictHostKeyChecking=no",
     "UserKnownHostsFile=/dev/null",
+    // Now and then an answer stays in the machine until more bytes come.
+    "ServerAliveInterval=1",
+    "ServerAliveCountMax=600",
     "KexAlgorithms=curve25519-sha256",
   ];
   spawn("ssh", [...shared, ...options.flatMap((option) => ["-o", option]), "-MN", "-i", key, "root@machine"], {

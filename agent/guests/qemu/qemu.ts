@@ -3,6 +3,7 @@ import type { Guest } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver, VolumeRef } from "../../storage/index.ts";
+import { Turns } from "../../turns.ts";
 import type {
   GuestDefinition,
   GuestDriver,
@@ -27,7 +28,6 @@ import { QmpClient } from "./qmp.ts";
 import { cutConsoleLog, makeRuntimeFolder } from "./runtime-folder.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
 import { plug, unplug } from "./taps.ts";
-import { Turns } from "./turns.ts";
 
 export interface QemuOptions {
   readonly host: Host;
@@ -351,13 +351,10 @@ export class QemuDriver implements GuestDriver {
 
   /** One connection to a guest at a time: QEMU serves only one. */
   async #withQmp<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
-    const endTurn = await this.#turns.take(key);
-    try {
+    return this.#turns.run(guestId(key), async () => {
       using qmp = await QmpClient.connect(this.#host.path(runtimeFolder(key)), "qmp.sock");
       return await work(qmp);
-    } finally {
-      endTurn();
-    }
+    });
   }
 
   async #until(holds: () => Promise<boolean>, withinMs: number, signal: AbortSignal | undefined): Promise<boolean> {

@@ -1,10 +1,10 @@
 import type { Clock } from "../../../clock.ts";
 import { classify, QuorateError } from "../../../errors.ts";
+import { Turns } from "../../turns.ts";
 import type { GuestDefinition, GuestKey, LetGo } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { Freezes } from "./freezes.ts";
 import { Pauses, type PausesOptions } from "./pauses.ts";
-import { Turns } from "./turns.ts";
 
 const LIMIT_MS = 1_000;
 
@@ -33,7 +33,7 @@ export class SnapshotHolds {
 
   /** See `GuestDriver.quiesce`. */
   async hold(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
-    const endTurn = await this.#turns.take(guest);
+    const endTurn = await this.#turns.take(guestId(guest));
     const hold: Hold = { frozen: false, paused: false, notes: [] };
     const release = () => this.#release(guest, hold).finally(endTurn);
     try {
@@ -78,14 +78,11 @@ export class SnapshotHolds {
 
   /** Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
-    if (this.#turns.isTaken(key)) return false;
-    const endTurn = await this.#turns.take(key);
-    try {
+    if (this.#turns.isTaken(guestId(key))) return false;
+    return this.#turns.run(guestId(key), async () => {
       const resumed = await this.#pauses.resumeForgotten(key);
       return (await this.#freezes.thaw(key)) || resumed;
-    } finally {
-      endTurn();
-    }
+    });
   }
 
   /** The machine is started anew. Holds of its earlier process no longer count. */

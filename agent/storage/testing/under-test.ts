@@ -71,6 +71,7 @@ async function startKernelZfs(poolBytes: number): Promise<StorageHost> {
     reach,
     zfs: (...args) => run("zfs", ...args),
     crash: async () => {
+      await localHost().run("ssh", ["-O", "exit", ...reach], { timeoutMs: 10_000 });
       await machine.cutPower();
       await openSsh(machine);
       await run("modprobe", "zfs");
