@@ -15,6 +15,7 @@ import { QuorateError } from "../../errors.ts";
 import { KubeClient } from "../../kube/index.ts";
 import { processLog } from "../../log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
+import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { FakeCopies, root } from "./testing/jobs.ts";
 
@@ -77,7 +78,8 @@ describe("the status of a job on a real API server", { skip }, () => {
         target: copies.client(target),
         quiesce: async () => async () => undefined,
       }),
-      claim: () => () => undefined,
+      claims: new Claims(systemClock),
+      isLeaving: () => false,
     });
     runner.tick(new AbortController().signal);
     await runner.idle();

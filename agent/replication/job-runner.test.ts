@@ -12,8 +12,10 @@ import { withDefaults } from "../../crds/testing/validate.ts";
 import { QuorateError } from "../../errors.ts";
 import type { KubeClient } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
+import { until } from "../../kube/testing/until.ts";
 import { processLog } from "../../log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
+import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { FakeCopies, root } from "./testing/jobs.ts";
 
@@ -24,7 +26,8 @@ class Lab extends FakeCopies {
   job: ReplicationJob = job();
   guest: Guest | undefined = guest();
   cluster: Cluster | undefined = cluster();
-  claimed = false;
+  readonly claims = new Claims(this.clock);
+  isLeaving = false;
   fails: QuorateError | undefined;
   /** How long the API server takes for a word of progress. */
   progressWritten: Promise<void> | undefined;
@@ -71,7 +74,8 @@ class Lab extends FakeCopies {
       volumes: () => [root],
       storage: () => this.driver(),
       parts: async (target) => this.parts(target),
-      claim: () => (this.claimed ? undefined : () => undefined),
+      claims: this.claims,
+      isLeaving: () => this.isLeaving,
     });
   }
 
@@ -458,10 +462,22 @@ describe("a job that is deleted", () => {
   test("answers at once, so that the controller waits, though a run of another job is under way", async () => {
     await lab.run();
     remove();
-    lab.claimed = true;
+    const release = lab.claims.shared("web1", "n3");
     await lab.tick();
     assert.deepEqual([answer()?.status, answer()?.reason, lab.calls], ["False", "Removing", []]);
-    lab.claimed = false;
+    release?.();
+    await lab.tick();
+    assert.equal(answer()?.status, "True");
+  });
+
+  test("during a move: the copy that the guest will start with stays, unless the move is given up", async () => {
+    await lab.run();
+    lab.isLeaving = true;
+    await lab.move("100-0");
+    remove();
+    await lab.tick();
+    assert.deepEqual([answer()?.reason, lab.calls], ["Removing", []]);
+    lab.isLeaving = false;
     await lab.tick();
     assert.equal(answer()?.status, "True");
   });
@@ -498,6 +514,22 @@ describe("which jobs begin", () => {
     lab.others = [dueAt("2025-12-31T23:58:00Z", "n3")];
     await lab.tick();
     assert.deepEqual([...lab.there.keys()], ["n3"]);
+  });
+
+  test("two of one guest at once: a slow one does not hold up the other", async () => {
+    const slow = Promise.withResolvers<void>();
+    const pieces = [slow.promise];
+    lab.beforePiece = async () => pieces.shift();
+    lab.job = dueAt("2025-12-31T23:59:00Z", "n2");
+    lab.runner.tick(new AbortController().signal);
+    await until("the run to n2 to send", () => pieces.length === 0);
+    lab.others = [dueAt("2025-12-31T23:59:00Z", "n3")];
+    lab.runner.tick(new AbortController().signal);
+    await until("the run to n3 to end", () => lab.status.state === "Idle");
+    assert.deepEqual([...lab.there.keys()], ["n3"]);
+    slow.resolve();
+    await lab.runner.idle();
+    assert.deepEqual([lab.status.state, ...lab.there.keys()], ["Idle", "n3", "n2"]);
   });
 
   test("one whose last try was under a wrong clock, once for each time", async () => {

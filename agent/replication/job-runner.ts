@@ -15,6 +15,7 @@ import { classify, QuorateError } from "../../errors.ts";
 import { applyStatus, counter, executeApply, gauge, identityOf, type KubeClient } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
 import { type GuestVolume, jobVmid, type StorageDriver } from "../storage/index.ts";
+import type { Claims } from "./claims.ts";
 import {
   condition,
   correction,
@@ -59,8 +60,9 @@ export interface JobRunnerOptions {
       readonly target: ReplicationTarget;
     }
   >;
-  /** Claims a guest's volumes for a run or a move. Undefined when they are in use. */
-  readonly claim: (guest: string) => (() => void) | undefined;
+  readonly claims: Claims;
+  /** Whether the guest is on its way to another node, or has arrived there. */
+  readonly isLeaving: (guest: string) => boolean;
 }
 
 const runs = counter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
@@ -131,7 +133,7 @@ export class JobRunner {
     if (guest.status?.lastNodeName !== this.#options.node) return;
     // It has no disks before its first start.
     if ((guest.status.volumes ?? []).length === 0) return;
-    const release = this.#options.claim(job.spec.guestName);
+    const release = this.#options.claims.shared(job.spec.guestName, targetOf(job));
     if (release === undefined) return;
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
     this.#begin(job, (stop) => this.#run(job, guest, AbortSignal.any([signal, stop])).finally(release));
@@ -161,7 +163,7 @@ export class JobRunner {
   }
 
   async #removeCopies(job: ReplicationJob, guest: Guest, unanswered: boolean): Promise<void> {
-    const { clock, log, namespace, node, volumes, storage, parts, nodes, claim } = this.#options;
+    const { clock, log, namespace, node, volumes, storage, parts, nodes, claims, isLeaving } = this.#options;
     const { name } = job.metadata;
     const answer = (holds: boolean, reason: string, message: string) => {
       const before = ownedBefore(job);
@@ -169,7 +171,9 @@ export class JobRunner {
       return this.#write(job, { ...before, conditions: [...(before.conditions ?? []), found] });
     };
     if (unanswered) await answer(false, "Removing", "the copies are being removed");
-    const release = claim(job.spec.guestName);
+    // A move ends its claim before the guest is bound to the target. The copy there is the disk with which it will start.
+    if (isLeaving(job.spec.guestName)) return;
+    const release = claims.exclusive(job.spec.guestName);
     if (release === undefined) return;
     try {
       const left = await removeCopies({

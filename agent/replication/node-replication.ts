@@ -7,6 +7,7 @@ import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { Storages } from "../storage/index.ts";
 import { transferAddresses } from "./addresses.ts";
+import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
 import type { QuiesceLevel } from "./request.ts";
@@ -45,7 +46,7 @@ export class NodeReplication {
   readonly #jobs: JobRunner;
   /** Their targets must receive in their networks. */
   readonly #migrations: WatchCache<Migration>;
-  readonly #claimed = new Set<string>();
+  readonly #claims: Claims;
   #server: TransferServer | undefined;
   #limit: { readonly bandwidth: string; readonly rate: RateLimit } | undefined;
   #branchesKept = 0;
@@ -56,6 +57,7 @@ export class NodeReplication {
     this.#options = options;
     this.#identity = new Identity({ client, host, clock, log, node, namespace });
     this.#migrations = new WatchCache({ client, type: MIGRATIONS, namespace, name: "agent-migrations", clock, log });
+    this.#claims = new Claims(clock);
     this.#jobs = new JobRunner({
       node,
       namespace,
@@ -72,7 +74,11 @@ export class NodeReplication {
           .filter((ref) => guest.spec.volumes?.find((volume) => volume.name === ref.volume)?.replicate !== false),
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
-      claim: (name) => this.claim(name),
+      claims: this.#claims,
+      isLeaving: (name) => {
+        const { nodeName = node, targetNodeName = node } = caches.resource(name)?.status ?? {};
+        return nodeName !== node || targetNodeName !== node;
+      },
     });
   }
 
@@ -82,16 +88,9 @@ export class NodeReplication {
     if (this.#options.caches.continues()) this.#jobs.tick(signal);
   }
 
-  /** Claims the guest's volumes until the returned function is called. Undefined when they are in use. */
-  claim(guest: string): (() => void) | undefined {
-    if (this.#claimed.has(guest)) return undefined;
-    this.#claimed.add(guest);
-    return () => this.#claimed.delete(guest);
-  }
-
-  /** Like `claim`, for a guest that moves away. If a run to another node holds the volumes, it is aborted, and the caller must ask again. */
+  /** `Claims.exclusive`, for a guest that moves away. Runs to other nodes than its target are aborted. */
   claimForMove(guest: string, target: string): (() => void) | undefined {
-    const release = this.claim(guest);
+    const release = this.#claims.exclusive(guest);
     if (release === undefined) this.#jobs.breakOff(guest, target);
     return release;
   }
@@ -139,8 +138,8 @@ export class NodeReplication {
     const complete: string[] = [];
     for (const target of targets.filter((_, index) => reached[index] === true)) {
       try {
-        let release = this.claim(name);
-        for (; release === undefined; release = this.claim(name)) await clock.sleep(250, limit);
+        let release = this.#claims.exclusive(name);
+        for (; release === undefined; release = this.#claims.exclusive(name)) await clock.sleep(250, limit);
         await this.#send(guest, target, limit).finally(release);
         complete.push(target);
         log.info({ guest: name, target }, "the copy has all that the guest wrote");

@@ -3,6 +3,7 @@ import type { Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { KubeClient } from "../../../kube/index.ts";
 import { processLog } from "../../../log.ts";
 import type { Host } from "../../host/index.ts";
+import { Claims } from "../claims.ts";
 import { JobRunner } from "../job-runner.ts";
 import { FakeCopies, root } from "./jobs.ts";
 
@@ -21,7 +22,6 @@ export interface PlayedJobsOptions {
 export function playedJobs(options: PlayedJobsOptions): JobRunner {
   const { clock = systemClock, sendMs } = options;
   const copies = new Map<string, FakeCopies>();
-  const claimed = new Set<string>();
   const of = (guest: string, target: string): FakeCopies => {
     const key = `${guest}.${target}`;
     const known = copies.get(key) ?? new FakeCopies();
@@ -48,10 +48,7 @@ export function playedJobs(options: PlayedJobsOptions): JobRunner {
         quiesce: async () => async () => undefined,
       };
     },
-    claim: (guest) => {
-      if (claimed.has(guest)) return undefined;
-      claimed.add(guest);
-      return () => claimed.delete(guest);
-    },
+    claims: new Claims(clock),
+    isLeaving: () => false,
   });
 }
