@@ -114,6 +114,12 @@ export interface ClusterLink {
    */
   optional?: boolean;
   /**
+   * Bytes of copies and moves that each host may send over this link in a second, and that each host may receive, with
+   * the unit, for example 50M. Default: no limit. A change holds for streams that begin after it, and does not touch
+   * corosync.
+   */
+  transferBandwidth?: string;
+  /**
    * Network of the link as CIDR, for example 10.6.0.0/24. Each node uses the address it has in it; exactly one is
    * needed. Default: none; then every ClusterNode must give its address in spec.links.
    */

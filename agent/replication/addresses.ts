@@ -23,3 +23,15 @@ export function transferAddresses(
     .sort((a, b) => Number(a.optional) - Number(b.optional))
     .flatMap(({ number }) => node?.status?.links?.find((link) => link.number === number)?.address ?? []);
 }
+
+/** The link that this address of a node is on, with its number. Undefined: it is in another network. */
+export function linkOf(
+  address: string,
+  nodes: readonly ClusterNode[],
+  cluster: Cluster | undefined,
+): Cluster["spec"]["links"][number] | undefined {
+  const used = nodes.flatMap(({ status }) => status?.links ?? []).find((link) => link.address === address);
+  return cluster?.spec.links
+    .map((link, index) => ({ number: index, ...link }))
+    .find(({ number, network }) => number === used?.number || (network !== undefined && isInNetwork(address, network)));
+}

@@ -1,4 +1,4 @@
-import { bytesOf, type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
+import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../errors.ts";
 import { WatchCache } from "../../kube/index.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -7,18 +7,12 @@ import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { Storages } from "../storage/index.ts";
 import { transferAddresses } from "./addresses.ts";
+import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
 import type { QuiesceLevel } from "./request.ts";
-import {
-  Admission,
-  DEFAULT_PORT,
-  RateLimit,
-  startTransferServer,
-  TransferClient,
-  type TransferServer,
-} from "./transfer/index.ts";
+import { Admission, DEFAULT_PORT, startTransferServer, TransferClient, type TransferServer } from "./transfer/index.ts";
 
 export interface NodeReplicationOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
@@ -47,8 +41,8 @@ export class NodeReplication {
   /** Their targets must receive in their networks. */
   readonly #migrations: WatchCache<Migration>;
   readonly #claims: Claims;
+  readonly #bandwidth: Bandwidth;
   #server: TransferServer | undefined;
-  #limit: { readonly bandwidth: string; readonly rate: RateLimit } | undefined;
   #branchesKept = 0;
   #identityAt = Number.NEGATIVE_INFINITY;
 
@@ -58,6 +52,7 @@ export class NodeReplication {
     this.#identity = new Identity({ client, host, clock, log, node, namespace });
     this.#migrations = new WatchCache({ client, type: MIGRATIONS, namespace, name: "agent-migrations", clock, log });
     this.#claims = new Claims(clock);
+    this.#bandwidth = new Bandwidth(caches, clock);
     this.#jobs = new JobRunner({
       node,
       namespace,
@@ -155,16 +150,6 @@ export class NodeReplication {
     return this.#options.caches.jobs().find((job) => job.spec.guestName === metadata.name && targetOf(job) === target);
   }
 
-  /** All streams of this host share it. */
-  #hostLimit(): RateLimit | undefined {
-    const { caches, clock } = this.#options;
-    const bandwidth = caches.cluster()?.spec.replication.hostBandwidth;
-    if (bandwidth === undefined) return undefined;
-    if (this.#limit?.bandwidth !== bandwidth)
-      this.#limit = { bandwidth, rate: new RateLimit(bytesOf(bandwidth), clock) };
-    return this.#limit.rate;
-  }
-
   async #answers(target: string, guest: Guest): Promise<boolean> {
     const asked = this.#parts(target, guest).then(async (parts) => {
       await parts.target.describe([]);
@@ -221,6 +206,7 @@ export class NodeReplication {
       vmidOf: (uid) => admission.vmidOf(uid),
       mayList: async (vmid, from) => admission.mayList(vmid, from),
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
+      sharedLimit: (address) => this.#bandwidth.receivingAt(address),
       onKept: () => this.#branchesKept++,
       log: log.child({ part: "transfer" }),
     });
@@ -270,7 +256,7 @@ export class NodeReplication {
           ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
           identity,
           isInsecure: type === "Insecure",
-          sharedLimit: this.#hostLimit(),
+          sharedLimit: (address) => this.#bandwidth.sendingTo(address),
         },
         clock,
       ),

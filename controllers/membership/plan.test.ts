@@ -127,6 +127,11 @@ describe("a settled cluster", () => {
     assert.match(found(plan, "Ready", "n2") ?? "", /^True Ready/);
     assert.match(found(plan, "Member", "n2") ?? "", /^True Member: node 2 of ring 1\.4, with 1 vote$/);
   });
+  test("keeps its configuration when a link gets a limit for copies", () => {
+    const links = [{ network: "10.6.0.0/24", transferBandwidth: "5M" }, { network: "10.6.1.0/24" }];
+    const { decision } = planMembership({ ...settled(), clusters: [cluster({ links })] });
+    assert.deepEqual([decision.step, decision.publish], ["Stable", undefined]);
+  });
   test("shows the ports that firewalls have to let through", () => {
     const nodes = [1, 2, 3].map((n) =>
       node(n, {}, { ...runs(1), agent: { transferEndpoint: { address: `10.6.0.${n}`, port: 7474 } } }),

@@ -2374,6 +2374,14 @@
   error: |-
     The ReplicationJob "web1.n2" is invalid: spec.bandwidth: Invalid value: "10k": not a whole number of bytes in a second, at least 100k; write it as in 50M
 
+- name: the limit of a link in bits
+  manifest:
+    kind: Cluster
+    metadata: { name: lab }
+    spec: { links: [{ network: 10.6.0.0/24, transferBandwidth: 50Mbit }] }
+  error: |-
+    The Cluster "lab" is invalid: spec.links[0].transferBandwidth: Invalid value: "50Mbit": not a whole number of bytes in a second, at least 100k; write it as in 50M
+
 - name: a retention grid in words
   manifest:
     kind: ReplicationJob

@@ -48,6 +48,18 @@ test("with more to start than it does at once, it begins with the guests of the 
   );
 });
 
+test("no more guests move at once than migration.maxParallel allows, and a start does not wait for them", () => {
+  const moving = guest({ state: "Relocate", target: "n2", running: true });
+  const guests = { a: moving, b: moving, c: moving, d: guest() };
+  const begun = (maxMoves: number, work: LrmView["work"] = {}) =>
+    lrmStep(active, view({ guests, work }), 0, { ...DEFAULT_LRM_PARAMETERS, maxMoves })
+      .effects.flatMap((effect) => (effect.type === "move" || effect.type === "start" ? [effect.guest] : []))
+      .sort();
+  assert.deepEqual(begun(1), ["a", "d"]);
+  assert.deepEqual(begun(2), ["a", "b", "d"]);
+  assert.deepEqual(begun(2, { c: { uid: "u1", action: "move" } }), ["a", "d"]);
+});
+
 test("the watchdog is armed before the first guest starts", () => {
   const effects = types(step(initialLrmState(), view({ watchdog: { armed: false, expiring: false } })).effects);
   assert.ok(effects.includes("armWatchdog"));

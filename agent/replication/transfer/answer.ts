@@ -14,6 +14,7 @@ import type { Verdict } from "./admission.ts";
 import type { Connection } from "./connection.ts";
 import type { PlainStreams } from "./plain-streams.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
+import type { Limit } from "./rate-limit.ts";
 import { receiveStream } from "./receive.ts";
 
 /** The parts of this node that peers can use, with the checks for that. */
@@ -32,6 +33,8 @@ export interface ServedVolumes {
    * neither owns nor runs it. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
+  /** What a stream to this address of the node shares with other streams. */
+  readonly sharedLimit?: (address: string) => Limit | undefined;
   /** A branch was kept. */
   readonly onKept?: () => void;
   readonly log: Logger;
@@ -86,8 +89,9 @@ export async function answer(
     case "receive": {
       const { stream, marks, volume: sent } = request;
       const arrival = { job, guest: sent.guest, marks };
+      const limit = options.sharedLimit?.(connection.addresses.local);
       return exclusively(volume, receives, (signal) =>
-        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit }),
+        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, limit }),
       );
     }
     case "discard":

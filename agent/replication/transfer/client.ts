@@ -11,7 +11,7 @@ import { commonDialect, hello, isOldAnswer } from "./handshake.ts";
 import { commonName, TLS_VERSION, type TlsIdentity } from "./identity.ts";
 import { followInvitation } from "./plain-streams.ts";
 import { DEFAULT_PORT, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
-import type { RateLimit } from "./rate-limit.ts";
+import type { Limit } from "./rate-limit.ts";
 import { sendStream } from "./send.ts";
 import { VERSION_1 } from "./version-1.ts";
 
@@ -29,8 +29,8 @@ export interface TransferPeer {
   readonly identity: TlsIdentity;
   /** Streams go in the clear. */
   readonly isInsecure?: boolean;
-  /** Holds together with streams to other peers, beside the limit of each stream. */
-  readonly sharedLimit?: RateLimit | undefined;
+  /** What a stream to this address shares with other streams, beside its own limit. */
+  readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
 /**
@@ -77,7 +77,7 @@ export class TransferClient implements ReplicationTarget {
         await followInvitation(connection, answer, signal);
         await this.#answer(connection);
       }
-      return sendStream(connection, stream, this.#clock, this.#peer.sharedLimit);
+      return sendStream(connection, stream, this.#clock, this.#peer.sharedLimit?.(connection.addresses.remote));
     });
   }
 

@@ -3,5 +3,5 @@ export { Admission, type Verdict } from "./admission.ts";
 export { TransferClient } from "./client.ts";
 export type { TlsIdentity } from "./identity.ts";
 export { DEFAULT_PORT } from "./protocol.ts";
-export { RateLimit } from "./rate-limit.ts";
+export { type Limit, RateLimit } from "./rate-limit.ts";
 export { startTransferServer, type TransferServer } from "./server.ts";

@@ -3,6 +3,9 @@ import type { Clock } from "../../../clock.ts";
 /** How much may pass at once: a quarter of a second's worth. */
 const BURST_SECONDS = 0.25;
 
+/** What a stream asks before each piece. */
+export type Limit = Pick<RateLimit, "take">;
+
 /**
  * A token bucket. `take` resolves when this many bytes may pass. Over any ten seconds, the real rate is within 5 % of the limit. An amount
  * larger than the bucket passes, and the next call waits for it (the bucket goes below zero).

@@ -7,6 +7,7 @@ import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts
 import type { Connection } from "./connection.ts";
 import { connectionLost } from "./frames.ts";
 import { SILENCE_MS } from "./protocol.ts";
+import type { Limit } from "./rate-limit.ts";
 
 export interface ReceiveParts {
   readonly host: Host;
@@ -20,6 +21,7 @@ export interface ReceiveParts {
   readonly signal: AbortSignal;
   /** Asked again before the received data take effect. Throws when they must not. */
   readonly admit: () => Promise<void>;
+  readonly limit?: Limit | undefined;
 }
 
 /**
@@ -35,6 +37,7 @@ export async function receiveStream({
   arrival,
   signal,
   admit,
+  limit,
 }: ReceiveParts): Promise<number> {
   const receiving = await storage.receive(volume, stream);
   const { command, args } = receiving.command;
@@ -60,6 +63,7 @@ export async function receiveStream({
       ended,
       stopped: stopped.signal,
       receiving,
+      limit,
     }).catch(async (error: unknown) => {
       if (error instanceof QuorateError) throw error;
       // If the command stops reading, it reports the reason when it exits.
@@ -93,12 +97,14 @@ async function copy({
   ended,
   stopped,
   receiving,
+  limit,
 }: {
   connection: Connection;
   sink: Writable | null;
   ended: Promise<ChildEnd>;
   stopped: AbortSignal;
   receiving: Pick<Receiving, "headBytes" | "check" | "checkMore">;
+  limit: Limit | undefined;
 }): Promise<number> {
   if (sink === null) throw new QuorateError("InternalError", "the receiving command has no standard input");
   let gone = false;
@@ -108,6 +114,7 @@ async function copy({
   let head: Buffer | undefined = Buffer.alloc(0);
   for (let bytes = 0; ; ) {
     const frame = await connection.reader.next(SILENCE_MS);
+    if (frame.type === "data") await limit?.take(frame.bytes.length, stopped);
     stopped.throwIfAborted();
     if (frame.type === "message") throw connectionLost(`the sender gave up: ${reasonIn(frame.value)}`);
     let piece = frame.type === "end" ? Buffer.alloc(0) : frame.bytes;

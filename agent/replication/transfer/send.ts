@@ -6,7 +6,7 @@ import { childFailure, STALL_MS, stalled, watchChild, withinStall } from "./chil
 import type { Connection } from "./connection.ts";
 import { endFrame, protocolError } from "./frames.ts";
 import { refusal, resultIn, SILENCE_MS } from "./protocol.ts";
-import { RateLimit } from "./rate-limit.ts";
+import { type Limit, RateLimit } from "./rate-limit.ts";
 
 /**
  * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the receiver fails, sending
@@ -16,7 +16,7 @@ export async function sendStream(
   connection: Connection,
   stream: VolumeStream,
   clock: Clock,
-  sharedLimit?: RateLimit,
+  sharedLimit?: Limit,
 ): Promise<number> {
   const child = stream.produce();
   const { ended, kill } = watchChild(child);

@@ -17,7 +17,13 @@ import type { Verdict } from "./admission.ts";
 import { TransferClient } from "./client.ts";
 import { FrameReader, FrameType, header, MAX_ANSWER_BYTES, MAX_REQUEST_BYTES, messageFrame } from "./frames.ts";
 import type { TlsIdentity } from "./identity.ts";
-import { PROVEN_LIMIT, startTransferServer, type TransferServer, UNPROVEN_LIMIT } from "./server.ts";
+import {
+  PROVEN_LIMIT,
+  startTransferServer,
+  type TransferServer,
+  type TransferServerOptions,
+  UNPROVEN_LIMIT,
+} from "./server.ts";
 import { testAuthority } from "./testing/index.ts";
 
 const MIB = 1024 * 1024;
@@ -99,7 +105,7 @@ beforeEach(async () => {
   server = await startServer();
 });
 
-const startServer = (change: { handshakeWithinMs?: number } = {}) =>
+const startServer = (change: Partial<TransferServerOptions> = {}) =>
   startTransferServer({
     host: localHost(),
     storage: (name) => (name === "tank" ? storage.driver : undefined),
@@ -141,6 +147,23 @@ const commandOf = (pid: string) => {
 };
 
 describe("a stream", () => {
+  for (const isInsecure of [false, true])
+    test(`passes the limits that both sides have for the receiver's address${isInsecure ? ", in the clear too" : ""}`, async () => {
+      const taken: Record<string, number> = {};
+      const limitOf = (side: string) => (address: string) => ({
+        take: async (bytes: number) => {
+          taken[`${side} ${address}`] = (taken[`${side} ${address}`] ?? 0) + bytes;
+        },
+      });
+      await server.close();
+      server = await startServer({ listen: { address: "127.0.0.2", port: 0 }, sharedLimit: limitOf("in") });
+      storage.receive = shell("cat > /dev/null");
+      const peer = { node: "n2", addresses: ["127.0.0.2"], port: server.port, identity: n1, isInsecure };
+      const client = new TransferClient({ ...peer, sharedLimit: limitOf("out") });
+      await client.receive({ ...sending, produce: produce(`head -c ${MIB} /dev/urandom`) });
+      assert.deepEqual(taken, { "out 127.0.0.2": MIB, "in 127.0.0.2": MIB });
+    });
+
   test("arrives as it was sent, is announced only when it is whole, and is named by its id", async () => {
     writeFileSync(
       join(folder, "in"),

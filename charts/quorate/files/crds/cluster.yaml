@@ -192,6 +192,18 @@ spec:
                         description: >-
                           True: the link may be down for as long as it likes, such as a spare cable that is not plugged in. Conditions stay True, and
                           changes of the cluster do not wait for it. Default false.
+                      transferBandwidth:
+                        type: string
+                        minLength: 1
+                        maxLength: 24
+                        description: >-
+                          Bytes of copies and moves that each host may send over this link in a second, and that each host may receive, with the unit,
+                          for example 50M. Default: no limit. A change holds for streams that begin after it, and does not touch corosync.
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k'))
+                            message: not a whole number of bytes in a second, at least 100k; write it as in 50M
+                          - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
+                            message: more than any network carries; write at most 1T, or leave it out for no limit
                       network:
                         type: string
                         maxLength: 49

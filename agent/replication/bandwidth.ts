@@ -1,0 +1,44 @@
+import type { Clock } from "../../clock.ts";
+import { bytesOf } from "../../crds/index.ts";
+import type { NodeCaches } from "../caches.ts";
+import { linkOf } from "./addresses.ts";
+import { type Limit, RateLimit } from "./transfer/index.ts";
+
+type Known = Pick<NodeCaches, "cluster" | "nodes">;
+
+/** The limits that all streams of this host share. A stream keeps those with which it began. Undefined means no limit. */
+export class Bandwidth {
+  readonly #known: Known;
+  readonly #clock: Clock;
+  readonly #limits = new Map<string, { readonly bandwidth: string; readonly rate: RateLimit }>();
+
+  constructor(known: Known, clock: Clock) {
+    this.#known = known;
+    this.#clock = clock;
+  }
+
+  /** For a stream to this address of another node. */
+  sendingTo(address: string): Limit | undefined {
+    const host = this.#limit("host", this.#known.cluster()?.spec.replication.hostBandwidth);
+    const link = this.#ofLink("out", address);
+    if (host === undefined || link === undefined) return host ?? link;
+    return { take: (bytes, signal) => host.take(bytes, signal).then(() => link.take(bytes, signal)) };
+  }
+
+  /** For a stream to this address of this node. Senders don't know of each other, and could fill the link together. */
+  receivingAt(address: string): Limit | undefined {
+    return this.#ofLink("in", address);
+  }
+
+  #ofLink(direction: "in" | "out", address: string): Limit | undefined {
+    const link = linkOf(address, this.#known.nodes(), this.#known.cluster());
+    return this.#limit(`${direction} ${link?.number}`, link?.transferBandwidth);
+  }
+
+  #limit(name: string, bandwidth: string | undefined): Limit | undefined {
+    if (bandwidth === undefined) return undefined;
+    if (this.#limits.get(name)?.bandwidth !== bandwidth)
+      this.#limits.set(name, { bandwidth, rate: new RateLimit(bytesOf(bandwidth), this.#clock) });
+    return this.#limits.get(name)?.rate;
+  }
+}
