@@ -315,6 +315,11 @@ describe("a job does not wait for nothing", () => {
     assert.equal(failed("2026-11-21T00:01:00Z", "NetworkUnreachable", 11), "2026-11-21T00:31:00Z");
   });
 
+  test("a connection that broke is tried again in seconds, then less and less often", () => {
+    assert.equal(failed("2026-11-21T00:05:00Z", "ConnectionLost"), "2026-11-21T00:05:05Z");
+    assert.equal(failed("2026-11-21T00:05:00Z", "NetworkUnreachable", 4), "2026-11-21T00:05:40Z");
+  });
+
   test("a target that does not know enough yet is waited for in seconds, but not for ever", () => {
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner"), "2026-11-21T00:05:05Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner", 7), "2026-11-21T00:35:00Z");

@@ -71,6 +71,9 @@ function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infi
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
   if (failure === "NetworkUnreachable" && lastAttemptTime < targetSince + SETTLES_SECONDS)
     return lastAttemptTime + QUICK_SECONDS;
+  // Nothing tells when a link is back, or an agent that was away for seconds. So the pauses begin short, and double.
+  if (failure === "NetworkUnreachable" || failure === "ConnectionLost")
+    return lastAttemptTime + Math.min(QUICK_SECONDS * 2 ** (failCount - 1), retryDelaySeconds(failCount));
   const isPassing = PASSING.has(failure) && failCount <= QUICK_TRIES;
   return lastAttemptTime + (isPassing ? failCount * QUICK_SECONDS : retryDelaySeconds(failCount));
 }
