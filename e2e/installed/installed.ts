@@ -153,6 +153,14 @@ export class Installed {
     });
   }
 
+  /** Applies the Cluster of the examples with these settings, and its nodes, but no guest. */
+  applyCluster(spec: object): Promise<void> {
+    return this.applyExamples((object) => {
+      if (object.kind === "Cluster") return { ...object, spec: { ...object.spec, ...spec } };
+      return ["Namespace", "ClusterNode"].includes(object.kind) ? object : undefined;
+    });
+  }
+
   /** `kubectl diff` of the examples finds nothing: what users have in Git stays true. @throws QuorateError with the difference */
   async requireNoDiff(folder = "examples"): Promise<void> {
     await this.lab.kubectl(["diff", "-f", join(ROOT, folder)]);
@@ -202,6 +210,10 @@ export class Installed {
   }
   job(name: string): Promise<ReplicationJob> {
     return this.get("replicationjob", name);
+  }
+  async jobs(): Promise<ReplicationJob[]> {
+    return (JSON.parse(await this.kubectl(["get", "replicationjobs", "-o", "json"])) as { items: ReplicationJob[] })
+      .items;
   }
 
   /** Waits until the node has at least so many, and its agent has described them. */

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../clock.ts";
 import { Installed } from "../installed/index.ts";
-import { type Lab, labUp, whyNoLab } from "../lab/index.ts";
+import { type Lab, labUp, waitFor, whyNoLab } from "../lab/index.ts";
+import { LabVolume } from "./lab-volume.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch } from "./twice.ts";
 
@@ -66,6 +67,32 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     assert.match(await home.output("zfs", ["list", "-H", "-o", "name"]), /\/kept-vm-\d+-/);
     const point = (await installed.untilRecoveryPoints(home.name, 1))[0]?.metadata.name ?? "";
     assert.match(await installed.plugin("recovery-points", "diff", point), /^[1-9]\S* [KM]iB were changed/);
+  });
+
+  // The short form of endurance.lab.test.ts.
+  it("is sent to two nodes at once, and the agent of one is killed: nothing partial is seen, and the job heals", async () => {
+    const [source, victim] = [lab.host("n1"), lab.host("n3")];
+    const targets = [lab.host("n2"), victim];
+    const volume = new LabVolume("tank", 100);
+    await source.run("zfs", ["snapshot", `${volume.place}@mine`]);
+    const setJobs = (spec: object) =>
+      Promise.all(targets.map(({ name }) => installed.patch("replicationjob", `web1.${name}`, spec)));
+    // No run by schedule may take the new data first.
+    await setJobs({ suspend: true });
+    await installed.inGuest(source, "web1", "dd if=/dev/urandom of=/data/noise bs=1M count=4 conv=fsync", 90_000);
+    await setJobs({ suspend: false, bandwidth: "1M", runNow: "both" });
+    const bothArrive = async () => (await Promise.all(targets.map((host) => volume.arrivesOn(host)))).every(Boolean);
+    await waitFor(bothArrive, 60_000, "two transfers at once");
+    await victim.kill("/quorate.mjs agent/");
+    const killedMs = systemClock.wallMs();
+    assert.notDeepEqual(await volume.requireWhole(source, victim), []);
+    const healed = async () => {
+      const { status } = await installed.job("web1.n3");
+      return Date.parse(status?.lastSyncTime ?? "") > killedMs && status?.snapshot?.name;
+    };
+    const last = await waitFor(healed, 120_000, "the job to heal", { intervalMs: 500 });
+    assert.equal(await volume.digest(victim, last), await volume.digest(source, last));
+    await source.run("zfs", ["list", "-t", "snapshot", `${volume.place}@mine`]);
   });
 
   it("is uninstalled by helm: the guest runs on, and no host is reset", async () => {

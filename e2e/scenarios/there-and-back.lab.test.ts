@@ -4,6 +4,7 @@ import { systemClock } from "../../clock.ts";
 import type { RecoveryPoint } from "../../crds/index.ts";
 import { Installed } from "../installed/index.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { STORAGES } from "./lab-volume.ts";
 import { addNetwork, moveLink } from "./membership.ts";
 import { sceneOf, unlessLong } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
@@ -17,16 +18,12 @@ const VOLUMES = { root: "trees", witness: "tank", zfs: "tank", btrfs: "trees" };
 
 async function install(lab: Lab): Promise<Installed> {
   const installed = await Installed.install(lab);
-  const storages = [
-    { name: "tank", type: "ZFS", dataset: "tank/guests" },
-    { name: "trees", type: "Btrfs", path: "/srv/btrfs" },
-  ];
   const volumes = Object.entries(VOLUMES).map(([name, storageName]) => ({
     name,
     storageName,
     size: name === "root" ? "64Mi" : "4Mi",
   }));
-  const changes: Record<string, object> = { Cluster: { storages }, Guest: { volumes } };
+  const changes: Record<string, object> = { Cluster: { storages: STORAGES }, Guest: { volumes } };
   await installed.applyExamples((object) => {
     if (object.kind === "ReplicationJob" && object.metadata.name !== JOB) return undefined;
     return object.kind in changes ? { ...object, spec: { ...object.spec, ...changes[object.kind] } } : object;
