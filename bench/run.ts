@@ -12,6 +12,7 @@ import { LOSSES } from "./losses.ts";
 import { manyClusters } from "./many-clusters.ts";
 import { manyGuests } from "./many-guests.ts";
 import { failoverOfPacemaker } from "./pacemaker.ts";
+import { replication } from "./replication/index.ts";
 import { simulateFaults } from "./simulate-faults.ts";
 import { simulateLarge } from "./simulate-large.ts";
 import { startLatency } from "./start-latency.ts";
@@ -51,12 +52,25 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   many-guests      guests by the policies of examples/many-guests, likewise: they are applied, a node is removed, policies are edited; requests
                    and memory of each step
       --guests N       how many [300]
+  replication-btrfs   Insecure and Secure runs beside a raw pipe, an ssh pipe and btrbk, between two files in TMPDIR (root; minutes)
+      --runs N         medians of so many rounds [5 here]
+      --full N         MiB of the volume [1024]
+      --delta N        MiB of a delta [10]
+      --deltas N       in each round [20]
+      --datasets N     of other guests on each side, for the last table [200]
+      --snapshots N    that these have together [1000]
+  replication-zfs  the same with syncoid, on the kernel's ZFS in an emulated machine (root; hours, so only when it is named)
 `;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    runs: { type: "string", default: "3" },
+    runs: { type: "string" },
+    full: { type: "string", default: "1024" },
+    delta: { type: "string", default: "10" },
+    deltas: { type: "string", default: "20" },
+    datasets: { type: "string", default: "200" },
+    snapshots: { type: "string", default: "1000" },
     worlds: { type: "string", default: "200" },
     seed: { type: "string", default: "20260101" },
     resources: { type: "string", default: "20" },
@@ -86,11 +100,16 @@ function count(option: Count, unlessGiven?: number): number {
 
 function losing() {
   const losses = values.losses?.split(",") ?? Object.keys(LOSSES);
-  return { runs: count("runs"), hosts: count("hosts", 3), losses };
+  return { runs: count("runs", 3), hosts: count("hosts", 3), losses };
+}
+
+function copying() {
+  const sizes = { fullMib: count("full"), deltaMib: count("delta"), deltas: count("deltas") };
+  return { ...sizes, rounds: count("runs", 5), datasets: count("datasets"), snapshots: count("snapshots") };
 }
 
 const benches: Readonly<Record<string, () => Promise<void> | void>> = {
-  "simulate-large": () => simulateLarge({ runs: count("runs") }),
+  "simulate-large": () => simulateLarge({ runs: count("runs", 3) }),
   "simulate-faults": () => simulateFaults({ worlds: count("worlds"), seed: count("seed") }),
   "start-latency": () => {
     const why = whyNoLab();
@@ -140,6 +159,11 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
       lost: values.lost === undefined ? count("clusters") : count("lost"),
       ...(values.profile === undefined ? {} : { profile: values.profile }),
     });
+  },
+  "replication-btrfs": () => replication({ type: "Btrfs", ...copying() }),
+  "replication-zfs": () => {
+    if (positionals.length > 0) return replication({ type: "ZFS", ...copying() });
+    console.log("\nreplication-zfs: not run: it takes hours; name it");
   },
 };
 

@@ -6,7 +6,7 @@ import type { TlsIdentity } from "../index.ts";
 export async function testAuthority(): Promise<{ identity(node: string): Promise<TlsIdentity> }> {
   x509.cryptoProvider.set(globalThis.crypto);
   const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
-  const validity = { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 3_600_000) };
+  const validity = { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 86_400_000) };
   const keys = () => crypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
   const authorityKeys = await keys();
   const authority = await x509.X509CertificateGenerator.createSelfSigned({
