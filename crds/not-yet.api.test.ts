@@ -11,13 +11,11 @@ import { startApi } from "./testing/index.ts";
 const skip = whyNoControlPlane() ?? false;
 const guest = { vmid: 100, initialNodeName: "n1", resources: { cpu: 1, memory: "64Mi" } };
 const machine = { volumes: [{ name: "root", storageName: "local", size: "1Gi" }] };
-const job = { guestName: "web1", targetNodeName: "n2", schedule: "*/15" };
 
 /** Objects that are in order without a setting. */
 const SOUND: Record<NotYet["kind"], object> = {
   Guest: { ...guest, machine: {}, ...machine },
   Migration: { guestName: "web1", targetNodeName: "n2" },
-  ReplicationJob: job,
 };
 
 /** Objects that have all of the settings together. */
@@ -33,13 +31,6 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
   ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],
   ["Migration", { guestName: "web1", targetNodeName: "n2", mode: "Live" }],
   ["Migration", { guestName: "web1", targetNodeName: "n2", force: { acceptDataAgeSeconds: 60 } }],
-  [
-    "ReplicationJob",
-    {
-      ...job,
-      transfer: { compression: "Zstd" },
-    },
-  ],
 ];
 
 let controlPlane: ControlPlane;

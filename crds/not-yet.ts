@@ -3,7 +3,7 @@
  * docs/features.md and the policies are made of this list, which grows shorter with each feature.
  */
 export interface NotYet {
-  readonly kind: "Guest" | "Migration" | "ReplicationJob";
+  readonly kind: "Guest" | "Migration";
   /** In the object; `[]` after a list stands for any of its entries. */
   readonly field: string;
   /** The only value that has no effect. Without it and `but`: any that is set. */
@@ -24,7 +24,6 @@ export const NOT_YET: readonly NotYet[] = [
     instead: "the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate",
   },
   { kind: "Migration", field: "spec.force", instead: "the Migration fails (ForceNotAvailable)" },
-  { kind: "ReplicationJob", field: "spec.transfer.compression", value: "Zstd", instead: "nothing is compressed" },
 ];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */

@@ -279,8 +279,7 @@ spec:
                       enum: [Auto, None, Zstd]
                       default: Auto
                       description: >-
-                        Auto: Zstd where the network is slower than the compressor, as with a low bandwidth. None: never. Zstd: always. Default Auto.
-                        Not used by this version, which never compresses.
+                        Auto: Zstd where the network is slower than the compressor, as with a low bandwidth, and the data shrink. None: never. Zstd: always. Default Auto.
                 existingSnapshots:
                   type: string
                   enum: [Skip, Send, Refuse]

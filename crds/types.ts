@@ -2921,8 +2921,8 @@ export interface ReplicationTransfer {
    */
   network?: string;
   /**
-   * Auto: Zstd where the network is slower than the compressor, as with a low bandwidth. None: never. Zstd: always.
-   * Default Auto. Not used by this version, which never compresses.
+   * Auto: Zstd where the network is slower than the compressor, as with a low bandwidth, and the data shrink. None:
+   * never. Zstd: always. Default Auto.
    */
   compression: "Auto" | "None" | "Zstd";
 }

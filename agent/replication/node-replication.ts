@@ -235,7 +235,7 @@ export class NodeReplication {
         `the agent of node "${targetName}" has not said where it receives; see ClusterNode "${targetName}"`,
       );
     }
-    const { network, type } = {
+    const { network, type, compression } = {
       ...caches.cluster()?.spec.migration,
       ...this.#jobTo(targetName, guest)?.spec.transfer,
       ...way,
@@ -255,6 +255,7 @@ export class NodeReplication {
           addresses,
           ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
           identity,
+          compression,
           isInsecure: type === "Insecure",
           sharedLimit: (address) => this.#bandwidth.sendingTo(address),
         },

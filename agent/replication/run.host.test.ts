@@ -116,7 +116,9 @@ describe("a run", { skip }, () => {
     assert.deepEqual(events, ["Freeze", "let go", "send"]);
   });
 
-  test("neither sends nor keeps snapshots between which the guest went on, and tries three times", async () => {
+  test("neither sends nor keeps snapshots between which the guest went on, and tries three times", {
+    skip: underTest.isKernelZfs && "its snapshots are atomic",
+  }, async () => {
     let slow = 5;
     const quiesce = async () => async () => {
       if (slow-- > 0) throw new QuorateError("SnapshotsTooSlow", "it went on");

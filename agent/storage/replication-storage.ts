@@ -52,7 +52,7 @@ export interface Receiving {
    * not write such a stream, or if it is not the requested one. The source may be compromised.
    */
   check(head: Buffer): void;
-  /** Likewise for each later piece, where the first bytes do not tell enough. */
+  /** Likewise for each later piece, where the first bytes do not tell enough. A piece is overwritten later: copy what you keep. */
   checkMore?(piece: Buffer): void;
   /**
    * Call this after the command has succeeded. Checks that the version exists (`StreamBroken`), holds it for the job that made it, and stores

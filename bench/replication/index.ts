@@ -1,12 +1,12 @@
 /** Replication beside what one would use instead. Btrfs is measured on this machine, the kernel's ZFS in an emulated one. */
-import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { QuorateError } from "../../errors.ts";
 import { bundleProgram } from "../../e2e/image/index.ts";
-import { ensureHostPackages, run, waitFor } from "../../e2e/lab/index.ts";
+import { run, waitFor } from "../../e2e/lab/index.ts";
 import { makeSecondDisk } from "../../e2e/machines/disk-image.ts";
 import { Machine, SECOND_DISK, whyNoMachine } from "../../e2e/machines/machine.ts";
+import { QuorateError } from "../../errors.ts";
 import type { Contest } from "./contest.ts";
 
 const LIMIT_MS = 12 * 3_600_000;
@@ -32,7 +32,9 @@ function command(program: string, pools: string, contest: Contest): string[] {
 }
 
 async function here(folder: string, contest: Contest): Promise<void> {
-  await ensureHostPackages(undefined, ["btrfs-progs", "btrbk", "openssh-server", "iproute2"]);
+  // Not installed unasked: sshd would listen on this machine from its next boot on.
+  if (!["/usr/bin/btrbk", "/usr/sbin/sshd"].every(existsSync))
+    return console.log("\nreplication on Btrfs: not run: install btrbk and openssh-server");
   await run(command(`${folder}/program`, folder, contest), { timeoutMs: LIMIT_MS, onLine: console.log });
 }
 

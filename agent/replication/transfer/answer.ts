@@ -87,11 +87,11 @@ export async function answer(
   await admit();
   switch (request.op) {
     case "receive": {
-      const { stream, marks, volume: sent } = request;
+      const { stream, marks, zstd = false, volume: sent } = request;
       const arrival = { job, guest: sent.guest, marks };
       const limit = options.sharedLimit?.(connection.addresses.local);
       return exclusively(volume, receives, (signal) =>
-        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, limit }),
+        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, limit, zstd }),
       );
     }
     case "discard":

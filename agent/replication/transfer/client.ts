@@ -1,14 +1,15 @@
 import { isIP, type TcpSocketConnectOpts } from "node:net";
-import { connect } from "node:tls";
+import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { type Clock, systemClock } from "../../../clock.ts";
 import { classify, QuorateError } from "../../../errors.ts";
 import type { GuestVolume, JobId, VersionRef, VolumeState } from "../../storage/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
+import type { Compression } from "./compression.ts";
 import { Connection } from "./connection.ts";
 import type { Dialect } from "./dialect.ts";
 import { MAX_ANSWER_BYTES } from "./frames.ts";
 import { commonDialect, hello, isOldAnswer } from "./handshake.ts";
-import { commonName, TLS_VERSION, type TlsIdentity } from "./identity.ts";
+import { commonName, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 import { followInvitation } from "./plain-streams.ts";
 import { DEFAULT_PORT, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
 import type { Limit } from "./rate-limit.ts";
@@ -29,6 +30,8 @@ export interface TransferPeer {
   readonly identity: TlsIdentity;
   /** Streams go in the clear. */
   readonly isInsecure?: boolean;
+  /** `Auto` by default. */
+  readonly compression?: Compression | undefined;
   /** What a stream to this address shares with other streams, beside its own limit. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
@@ -42,6 +45,8 @@ export class TransferClient implements ReplicationTarget {
   readonly #clock: Clock;
   /** The peer does not know the hello. If it is updated meanwhile, it still understands the old version. */
   #isOld = false;
+  /** Making one costs as much as a handshake. */
+  #secureContext: SecureContext | undefined;
 
   constructor(peer: TransferPeer, clock: Clock = systemClock) {
     this.#peer = peer;
@@ -58,6 +63,7 @@ export class TransferClient implements ReplicationTarget {
 
   async receive(stream: VolumeStream): Promise<number> {
     const { job, volume, step, marks, signal } = stream;
+    const { compression = "Auto", sharedLimit } = this.#peer;
     const request: Request = {
       op: "receive",
       job,
@@ -70,6 +76,7 @@ export class TransferClient implements ReplicationTarget {
       },
       ...(marks === undefined ? {} : { marks }),
       ...(this.#peer.isInsecure === true ? { plain: true } : {}),
+      ...(compression === "None" ? {} : { zstd: true }),
     };
     return this.#with(signal, async (connection, dialect) => {
       const answer = await this.#request(connection, dialect, request);
@@ -77,7 +84,7 @@ export class TransferClient implements ReplicationTarget {
         await followInvitation(connection, answer, signal);
         await this.#answer(connection);
       }
-      return sendStream(connection, stream, this.#clock, this.#peer.sharedLimit?.(connection.addresses.remote));
+      return sendStream(connection, stream, this.#clock, sharedLimit?.(connection.addresses.remote), compression);
     });
   }
 
@@ -163,9 +170,9 @@ export class TransferClient implements ReplicationTarget {
     const unreachable = (why: string) =>
       new QuorateError("NetworkUnreachable", `node "${node}" at ${address} port ${port} cannot be reached: ${why}`);
     return new Promise((resolve, reject) => {
+      this.#secureContext ??= createSecureContext({ ...identity, ...TLS_SETTINGS });
       const socket = connect({
-        ...identity,
-        ...TLS_VERSION,
+        secureContext: this.#secureContext,
         ...firstThatAnswers(addresses),
         port,
         // The name in the certificate is the node's; addresses come and go.

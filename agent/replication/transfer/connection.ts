@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { written } from "./batches.ts";
 import { aliveFrame, connectionLost, FrameReader, FrameType, header, messageFrame } from "./frames.ts";
 import { ALIVE_EVERY_MS } from "./protocol.ts";
 
@@ -44,9 +45,14 @@ export class Connection {
     await this.#write(messageFrame(value));
   }
 
-  async sendData(bytes: Buffer): Promise<void> {
-    this.#socket.write(header(FrameType.Data, bytes.length));
-    await this.#write(bytes);
+  /** Resolves when the bytes may be overwritten. */
+  async sendData(bytes: Buffer, isCompressed: boolean): Promise<void> {
+    // Both go out in one system call.
+    this.#socket.cork();
+    this.#socket.write(header(isCompressed ? FrameType.Compressed : FrameType.Data, bytes.length));
+    const sent = this.#write(bytes);
+    this.#socket.uncork();
+    await sent;
   }
 
   async sendFrame(frame: Buffer): Promise<void> {
@@ -93,18 +99,8 @@ export class Connection {
   async #write(bytes: Buffer): Promise<void> {
     const socket = this.#socket;
     if (socket.destroyed || !socket.writable) throw connectionLost("the connection is closed");
-    if (socket.write(bytes)) return;
-    await new Promise<void>((resolve, reject) => {
-      const onDrain = () => {
-        socket.off("close", onClose);
-        resolve();
-      };
-      const onClose = () => {
-        socket.off("drain", onDrain);
-        reject(connectionLost("the other side closed the connection while it was sent to"));
-      };
-      socket.once("drain", onDrain);
-      socket.once("close", onClose);
+    await written(socket, bytes).catch(() => {
+      throw connectionLost("the other side closed the connection while it was sent to");
     });
   }
 }

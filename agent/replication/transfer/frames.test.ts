@@ -41,7 +41,7 @@ test("frames come out as they went in, however the bytes were cut", async () => 
         const data: Buffer[] = [];
         const messages: unknown[] = [];
         for (let frame = await reader.next(1000); frame.type !== "end"; frame = await reader.next(1000)) {
-          if (frame.type === "data") data.push(frame.bytes);
+          if (frame.type === "data") data.push(Buffer.from(frame.bytes));
           else messages.push(frame.value);
         }
         assert.deepEqual(Buffer.concat(data), Buffer.concat(sent.filter((frame) => frame instanceof Uint8Array)));
@@ -91,6 +91,7 @@ test("silence is a cut; a sign of life is not", async () => {
 test("nobody can make it keep a message of any size, or a frame of an unknown kind", async () => {
   for (const bytes of [
     header(FrameType.Message, 2 ** 31),
+    header(FrameType.Compressed, 2 ** 20 + 1),
     header(9, 0),
     header(FrameType.End, 1),
     header(FrameType.Alive, 1),

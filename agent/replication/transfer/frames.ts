@@ -1,16 +1,18 @@
 import type { Duplex } from "node:stream";
 import { QuorateError } from "../../../errors.ts";
+import { Batches } from "./batches.ts";
+import { BLOCK_BYTES, decompress } from "./compression.ts";
 
 /**
  * The bytes on a connection: frames of one type byte, a length (32 bits, big endian) and that many bytes. A stream of
  * data ends with an `End` frame and nothing else: a connection that merely closes has been cut.
  */
-export const FrameType = { Message: 1, Data: 2, End: 3, Alive: 4 } as const;
+export const FrameType = { Message: 1, Data: 2, End: 3, Alive: 4, Compressed: 5 } as const;
 
 export type Frame =
   | { readonly type: "message"; readonly value: unknown }
-  /** A piece of a data frame, as it came in. */
-  | { readonly type: "data"; readonly bytes: Buffer }
+  /** A piece of the stream, decompressed. The next read overwrites it. */
+  | { readonly type: "data"; readonly bytes: Buffer; readonly compressedBytes?: number }
   | { readonly type: "end" };
 
 const HEADER_BYTES = 5;
@@ -37,19 +39,18 @@ export function header(type: number, length: number): Buffer {
 export const endFrame: Buffer = header(FrameType.End, 0);
 export const aliveFrame: Buffer = header(FrameType.Alive, 0);
 
-/** Reads one frame after the other. It reads from the connection only when a frame is requested. This is the backpressure. */
+/** Reads one frame after the other. It reads only a little ahead of what is requested. This is the backpressure. */
 export class FrameReader {
-  readonly #chunks: AsyncIterator<Buffer>;
+  readonly #batches: Batches;
   #pending: Buffer = Buffer.alloc(0);
   #dataLeft = 0;
-  #inFlight: Promise<IteratorResult<Buffer>> | undefined;
   #last: Promise<unknown> = Promise.resolve();
   readonly #maxMessageBytes: number;
 
   /** @param maxMessageBytes a longer message is refused before it is read */
   constructor(stream: Duplex, maxMessageBytes: number) {
     this.#maxMessageBytes = maxMessageBytes;
-    this.#chunks = stream.iterator({ destroyOnReturn: false })[Symbol.asyncIterator]();
+    this.#batches = new Batches(stream);
   }
 
   /**
@@ -76,6 +77,8 @@ export class FrameReader {
       this.#take(HEADER_BYTES);
       if (type === FrameType.Data) this.#dataLeft = length;
       else if (type === FrameType.Message) return { type: "message", value: await this.#message(length, silenceMs) };
+      else if (type === FrameType.Compressed && length <= BLOCK_BYTES)
+        return { type: "data", bytes: await decompress(await this.#whole(length, silenceMs)), compressedBytes: length };
       else if (type === FrameType.End && length === 0) return { type: "end" };
       else if (type !== FrameType.Alive || length !== 0)
         throw protocolError(`frame of type ${type} and length ${length}`);
@@ -84,50 +87,37 @@ export class FrameReader {
 
   async #message(length: number, silenceMs: number): Promise<unknown> {
     if (length > this.#maxMessageBytes) throw protocolError(`message of ${length} bytes`);
-    const parts: Buffer[] = [];
-    for (let left = length; left > 0; ) {
-      if (this.#pending.length === 0) await this.#more(silenceMs);
-      const part = this.#take(Math.min(left, this.#pending.length));
-      parts.push(part);
-      left -= part.length;
-    }
+    const bytes = await this.#whole(length, silenceMs);
     try {
-      return JSON.parse(Buffer.concat(parts).toString("utf8"));
+      return JSON.parse(bytes.toString("utf8"));
     } catch {
       throw protocolError("a message that is no JSON");
     }
   }
 
+  async #whole(length: number, silenceMs: number): Promise<Buffer> {
+    const bytes = Buffer.allocUnsafe(length);
+    for (let at = 0; at < length; ) {
+      if (this.#pending.length === 0) await this.#more(silenceMs);
+      at += this.#take(length - at).copy(bytes, at);
+    }
+    return bytes;
+  }
+
   async #more(silenceMs: number): Promise<void> {
-    // One read at a time. If a caller has given up, the next caller gets the result of its read.
-    this.#inFlight ??= this.#chunks.next();
-    this.#inFlight.catch(() => {});
-    const result = await withinSilence(this.#inFlight, silenceMs);
-    this.#inFlight = undefined;
-    if (result.done === true) throw connectionLost("the other side closed the connection before it was done");
-    this.#pending = this.#pending.length === 0 ? result.value : Buffer.concat([this.#pending, result.value]);
+    // The beginning of a header must outlast its batch.
+    if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
+    const batch = await this.#batches
+      .next(silenceMs, () => new Error(`the other side was silent for ${silenceMs} ms`))
+      .catch((error: Error) => Promise.reject(connectionLost(error.message)));
+    if (batch === undefined) throw connectionLost("the other side closed the connection before it was done");
+    this.#pending = this.#pending.length === 0 ? batch : Buffer.concat([this.#pending, batch]);
   }
 
   #take(length: number): Buffer {
     const taken = this.#pending.subarray(0, length);
     this.#pending = this.#pending.subarray(length);
     return taken;
-  }
-}
-
-async function withinSilence<T>(read: Promise<T>, silenceMs: number): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const silence = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(connectionLost(`the other side was silent for ${silenceMs} ms`)), silenceMs);
-  });
-  try {
-    return await Promise.race([read, silence]);
-  } catch (error) {
-    throw error instanceof QuorateError
-      ? error
-      : connectionLost(error instanceof Error ? error.message : String(error));
-  } finally {
-    clearTimeout(timer);
   }
 }
 

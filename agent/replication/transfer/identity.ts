@@ -8,8 +8,12 @@ export interface TlsIdentity {
   readonly key: string;
 }
 
-/** TLS settings of both sides: only TLS 1.3, and certificates of the cluster's own authority. */
-export const TLS_VERSION = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
+/** TLS settings of both sides: only TLS 1.3, and certificates of the cluster's own authority. The fastest cipher comes first. */
+export const TLS_SETTINGS = {
+  minVersion: "TLSv1.3",
+  maxVersion: "TLSv1.3",
+  ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384",
+} as const;
 
 /** The node at the other end. Only after the handshake verified its certificate. Throws `NotAMember`. */
 export function peerNode(socket: TLSSocket): string {

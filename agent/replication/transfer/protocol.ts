@@ -47,6 +47,8 @@ const REQUESTS = {
     marks: optional(list(mark)),
     /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
     plain: optional(only(true)),
+    /** Offers to compress it: see `compression.ts`. */
+    zstd: optional(only(true)),
   }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),

@@ -1,9 +1,11 @@
-import { once } from "node:events";
 import type { Writable } from "node:stream";
+import { systemClock } from "../../../clock.ts";
 import { QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Arrival, Receiving, ReplicationStorage, StreamOf, VolumeId } from "../../storage/index.ts";
+import { written } from "./batches.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
+import { reportWaiting } from "./compression.ts";
 import type { Connection } from "./connection.ts";
 import { connectionLost } from "./frames.ts";
 import { SILENCE_MS } from "./protocol.ts";
@@ -22,6 +24,8 @@ export interface ReceiveParts {
   /** Asked again before the received data take effect. Throws when they must not. */
   readonly admit: () => Promise<void>;
   readonly limit?: Limit | undefined;
+  /** The sender has offered to compress. */
+  readonly zstd?: boolean;
 }
 
 /**
@@ -38,6 +42,7 @@ export async function receiveStream({
   signal,
   admit,
   limit,
+  zstd = false,
 }: ReceiveParts): Promise<number> {
   const receiving = await storage.receive(volume, stream);
   const { command, args } = receiving.command;
@@ -60,7 +65,7 @@ export async function receiveStream({
     const copied = copy({
       connection,
       sink: child.stdin,
-      ended,
+      zstd,
       stopped: stopped.signal,
       receiving,
       limit,
@@ -94,27 +99,26 @@ export async function receiveStream({
 async function copy({
   connection,
   sink,
-  ended,
+  zstd,
   stopped,
   receiving,
   limit,
 }: {
   connection: Connection;
   sink: Writable | null;
-  ended: Promise<ChildEnd>;
+  zstd: boolean;
   stopped: AbortSignal;
   receiving: Pick<Receiving, "headBytes" | "check" | "checkMore">;
   limit: Limit | undefined;
 }): Promise<number> {
   if (sink === null) throw new QuorateError("InternalError", "the receiving command has no standard input");
-  let gone = false;
-  const end = ended.then(() => {
-    gone = true;
+  const timed = reportWaiting(systemClock, (waits) => {
+    if (zstd) connection.send({ waits }).catch(() => {});
   });
   let head: Buffer | undefined = Buffer.alloc(0);
   for (let bytes = 0; ; ) {
-    const frame = await connection.reader.next(SILENCE_MS);
-    if (frame.type === "data") await limit?.take(frame.bytes.length, stopped);
+    const frame = await timed(connection.reader.next(SILENCE_MS));
+    if (frame.type === "data" && limit) await timed(limit.take(frame.compressedBytes ?? frame.bytes.length, stopped));
     stopped.throwIfAborted();
     if (frame.type === "message") throw connectionLost(`the sender gave up: ${reasonIn(frame.value)}`);
     let piece = frame.type === "end" ? Buffer.alloc(0) : frame.bytes;
@@ -130,10 +134,8 @@ async function copy({
       if (piece.length > 0) sink.write(piece);
       return bytes;
     }
-    if (gone) throw new Error("the receiving command ended before the stream did");
-    if (sink.write(piece)) continue;
-    // A command that is gone drains nothing any more.
-    await withinStall("taking the stream", Promise.race([once(sink, "drain", { signal: stopped }), end]));
+    // Fails if the command is gone. No read may come before its end: that would replace checked bytes by others.
+    await withinStall("taking the stream", written(sink, piece));
   }
 }
 

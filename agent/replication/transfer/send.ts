@@ -2,11 +2,16 @@ import type { ChildProcess } from "node:child_process";
 import type { Clock } from "../../../clock.ts";
 import { QuorateError } from "../../../errors.ts";
 import type { VolumeStream } from "../target.ts";
+import { Batches } from "./batches.ts";
 import { childFailure, STALL_MS, stalled, watchChild, withinStall } from "./child.ts";
+import { BLOCK_BYTES, type Compression, Compressor } from "./compression.ts";
 import type { Connection } from "./connection.ts";
 import { endFrame, protocolError } from "./frames.ts";
 import { refusal, resultIn, SILENCE_MS } from "./protocol.ts";
 import { type Limit, RateLimit } from "./rate-limit.ts";
+
+/** Under a limit, a larger burst would delay what shares the link, such as the token of corosync. */
+const LIMITED_BLOCK_BYTES = 64 * 1024;
 
 /**
  * Sends the output of the producing command, and waits until the receiver confirms that everything has arrived. If the receiver fails, sending
@@ -17,13 +22,15 @@ export async function sendStream(
   stream: VolumeStream,
   clock: Clock,
   sharedLimit?: Limit,
+  compression: Compression = "None",
 ): Promise<number> {
+  const compressor = new Compressor(compression, clock);
   const child = stream.produce();
   const { ended, kill } = watchChild(child);
   const stopAlive = connection.keepAlive();
   const stopped = new AbortController();
   try {
-    const verdict = finalAnswer(connection);
+    const verdict = finalAnswer(connection, compressor);
     verdict.catch(() => {});
     const sent = produce();
     sent.catch(() => {});
@@ -41,14 +48,16 @@ export async function sendStream(
 
   async function produce(): Promise<number> {
     const limit = stream.bytesPerSecond === undefined ? undefined : new RateLimit(stream.bytesPerSecond, clock);
+    const send = async (onWire: Buffer, isCompressed: boolean) => {
+      await limit?.take(onWire.length, stopped.signal);
+      await sharedLimit?.take(onWire.length, stopped.signal);
+      await connection.sendData(onWire, isCompressed);
+    };
     let bytes = 0;
-    for await (const chunk of withStall(child)) {
-      if (!Buffer.isBuffer(chunk)) throw new QuorateError("InternalError", "the producer's output has an encoding");
-      await limit?.take(chunk.length, stopped.signal);
-      await sharedLimit?.take(chunk.length, stopped.signal);
-      await connection.sendData(chunk);
-      bytes += chunk.length;
-      stream.onBytes?.(chunk.length);
+    for await (const block of blocksOf(child, (limit ?? sharedLimit) ? LIMITED_BLOCK_BYTES : BLOCK_BYTES)) {
+      await compressor.pass(block, send);
+      bytes += block.length;
+      stream.onBytes?.(block.length);
     }
     const end = await withinStall("ending the stream", ended);
     if (end.code !== 0) {
@@ -62,31 +71,28 @@ export async function sendStream(
 }
 
 /** The child's output. A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it. */
-async function* withStall(child: ChildProcess): AsyncGenerator<unknown> {
-  let timer: NodeJS.Timeout | undefined;
-  const arm = () => {
-    timer = setTimeout(() => child.stdout?.destroy(stalled("reading the volume")), STALL_MS);
-  };
-  try {
-    arm();
-    for await (const chunk of child.stdout ?? []) {
-      clearTimeout(timer);
-      yield chunk;
-      arm();
-    }
-  } finally {
-    clearTimeout(timer);
+async function* blocksOf({ stdout }: ChildProcess, mostBytes: number): AsyncGenerator<Buffer> {
+  if (!stdout) return;
+  const batches = new Batches(stdout);
+  for (;;) {
+    const batch = await batches.next(STALL_MS, () => stalled("reading the volume"));
+    if (batch === undefined) return;
+    for (let at = 0; at < batch.length; at += mostBytes) yield batch.subarray(at, at + mostBytes);
   }
 }
 
-async function finalAnswer(connection: Connection): Promise<void> {
-  const frame = await connection.reader.next(SILENCE_MS);
-  if (frame.type !== "message") throw protocolError("data to a sender");
-  resultIn(frame.value);
+async function finalAnswer(connection: Connection, compressor: Compressor): Promise<unknown> {
+  for (;;) {
+    const frame = await connection.reader.next(SILENCE_MS);
+    if (frame.type !== "message") throw protocolError("data to a sender");
+    const { waits } = (frame.value ?? {}) as { waits?: unknown };
+    if (typeof waits !== "boolean") return resultIn(frame.value);
+    compressor.receiverWaits = waits;
+  }
 }
 
 /** The receiver's error, if it arrives within a moment. Else our own. */
-async function receiverSaid(verdict: Promise<void>, own: unknown): Promise<unknown> {
+async function receiverSaid(verdict: Promise<unknown>, own: unknown): Promise<unknown> {
   if (!(own instanceof QuorateError && own.reason === "ConnectionLost")) return own;
   let timer: NodeJS.Timeout | undefined;
   const moment = new Promise<void>((resolve) => {

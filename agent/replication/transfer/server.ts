@@ -6,7 +6,7 @@ import { answer, type Receive, requireMember, type ServedVolumes, type Streams }
 import { Connection } from "./connection.ts";
 import { MAX_REQUEST_BYTES } from "./frames.ts";
 import { answerToHello, dialectOf } from "./handshake.ts";
-import { peerNode, TLS_VERSION, type TlsIdentity } from "./identity.ts";
+import { peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 import { Listeners } from "./listeners.ts";
 import { PlainStreams } from "./plain-streams.ts";
 import { parseRequest, refusal } from "./protocol.ts";
@@ -49,7 +49,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   const open = new Set<TLSSocket>();
   const server = createServer({
     ...options.identity,
-    ...TLS_VERSION,
+    ...TLS_SETTINGS,
     requestCert: true,
     rejectUnauthorized: true,
     handshakeTimeout: options.handshakeWithinMs ?? HANDSHAKE_WITHIN_MS,
@@ -81,7 +81,7 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   return {
     port: listeners.port,
     listenOn: (addresses) => listeners.listenOn(addresses),
-    setIdentity: (identity) => server.setSecureContext({ ...identity, ...TLS_VERSION }),
+    setIdentity: (identity) => server.setSecureContext({ ...identity, ...TLS_SETTINGS }),
     abortReceives: (vmid) => abort([...receives.values()].filter((receive) => receive.vmid === vmid)),
     close: async () => {
       await listeners.listenOn([]);

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from "node:net";
@@ -14,7 +15,7 @@ import { localHost } from "../../host/index.ts";
 import type { Command, GuestVolume, Receiving, StorageDriver, StreamOf, VolumeRef } from "../../storage/index.ts";
 import { STREAM_HEAD_BYTES } from "../../storage/zfs/zfs-stream.ts";
 import type { Verdict } from "./admission.ts";
-import { TransferClient } from "./client.ts";
+import { TransferClient, type TransferPeer } from "./client.ts";
 import { FrameReader, FrameType, header, MAX_ANSWER_BYTES, MAX_REQUEST_BYTES, messageFrame } from "./frames.ts";
 import type { TlsIdentity } from "./identity.ts";
 import {
@@ -39,6 +40,8 @@ class FileStorage {
 
   refuses: QuorateError | undefined;
   readonly heads: Buffer[] = [];
+  readonly later: Buffer[] = [];
+  keepsLater = false;
   readonly wanted: StreamOf[] = [];
 
   readonly guests: (string | undefined)[] = [];
@@ -55,6 +58,7 @@ class FileStorage {
           this.heads.push(head);
           if (this.refuses !== undefined) throw this.refuses;
         },
+        checkMore: (piece) => this.keepsLater && this.later.push(Buffer.from(piece)),
         commit: async ({ job, guest }) => {
           this.calls.push(`finish ${kind} ${job} ${stream.to}`);
           this.guests.push(guest);
@@ -130,8 +134,8 @@ const startServer = (change: Partial<TransferServerOptions> = {}) =>
 
 afterEach(() => server.close());
 
-const clientOf = (identity: TlsIdentity, node = "n2") =>
-  new TransferClient({ node, addresses: ["127.0.0.1"], port: server.port, identity });
+const clientOf = (identity: TlsIdentity, node = "n2", more: Partial<TransferPeer> = {}) =>
+  new TransferClient({ node, addresses: ["127.0.0.1"], port: server.port, identity, ...more });
 const shell = (line: string): Command => ({ command: "sh", args: ["-c", line] });
 const produce = (line: string) => () => localHost().spawn("sh", ["-c", line], { stdio: ["ignore", "pipe", "pipe"] });
 const childrenOf = (pattern: string) =>
@@ -634,12 +638,35 @@ describe("what may be asked", () => {
 test("the rate limit is not exceeded, and changes nothing of the data", async () => {
   storage.receive = shell(`sha256sum > ${folder}/sum`);
   const started = performance.now();
-  await clientOf(n1).receive({ ...sending, produce: produce("head -c 6000000 /dev/zero"), bytesPerSecond: 3_000_000 });
+  await clientOf(n1, "n2", { compression: "None" }).receive({
+    ...sending,
+    produce: produce("head -c 6000000 /dev/zero"),
+    bytesPerSecond: 3_000_000,
+  });
   const seconds = (performance.now() - started) / 1000;
   // How much longer it takes is the machine's affair; rate-limit.test.ts holds the rate to 5 % on a clock of its own.
   assert.ok(seconds > 1.8, `6 MB at 3 MB/s took ${seconds} s`);
   const expected = await localHost().run("sh", ["-c", "head -c 6000000 /dev/zero | sha256sum"], { timeoutMs: 10_000 });
   assert.equal(readFileSync(join(folder, "sum"), "utf8"), expected.stdout);
+});
+
+test("a slow command gets the very bytes that were sent and checked, compressed or not", async () => {
+  const sent = Buffer.concat([Buffer.from(randomBytes(4 * MIB).toString("hex")), randomBytes(8 * MIB)]);
+  writeFileSync(join(folder, "in"), sent);
+  storage.receive = shell(`sleep 0.1; dd bs=1k of=${folder}/out`);
+  storage.keepsLater = true;
+  for (const way of [{}, { isInsecure: true }, { compression: "Zstd" }] as const) {
+    const bytes = await clientOf(n1, "n2", way).receive({ ...sending, produce: produce(`cat ${folder}/in`) });
+    assert.equal(bytes, sent.length);
+    assert.ok(readFileSync(join(folder, "out")).equals(sent));
+    assert.ok(Buffer.concat([...storage.heads.splice(0), ...storage.later.splice(0)]).equals(sent));
+  }
+});
+
+test("a limit counts the bytes on the wire, and makes Auto compress", { timeout: 30_000 }, async () => {
+  storage.receive = shell(`wc -c | grep -qx ${20 * MIB}`);
+  // As it is, this would take 100 s.
+  await clientOf(n1).receive({ ...sending, produce: produce("head -c 20M /dev/zero"), bytesPerSecond: 200_000 });
 });
 
 /** A TCP proxy that cuts both ways after so many bytes to the server. */

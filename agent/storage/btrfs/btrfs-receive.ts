@@ -79,12 +79,11 @@ async function requireEndsWith(
 
 /** Btrfs looks for a base by its UUID in the whole file system. A snapshot with the UUID of another guest's would become the base of that guest. */
 async function requireUnknown(btrfs: BtrfsCli, storage: string, uuid: string): Promise<void> {
-  for (const volume of await volumesIn(btrfs, storage))
-    if ((await btrfs.host.readFile(volume.recordFile))?.includes(`"${uuid}"`) === true)
-      throw new QuorateError(
-        "StreamRefused",
-        `the source announced snapshot ${uuid}, which ${volume.path} has already`,
-      );
+  const volumes = await volumesIn(btrfs, storage);
+  const records = await Promise.all(volumes.map(({ recordFile }) => btrfs.host.readFile(recordFile)));
+  const owner = volumes.find((_, index) => records[index]?.includes(`"${uuid}"`));
+  if (owner !== undefined)
+    throw new QuorateError("StreamRefused", `the source announced snapshot ${uuid}, which ${owner.path} has already`);
 }
 
 async function requireWhole(btrfs: BtrfsCli, inbox: string, name: string, uuid: string): Promise<void> {

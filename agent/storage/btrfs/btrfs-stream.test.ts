@@ -24,7 +24,9 @@ const clone = (uuid: string, path: string) => command(16, { 20: bytesOf(uuid), 2
 function check(pieceBytes: number, commands: readonly Buffer[]): string {
   const stream = Buffer.concat([Buffer.from("btrfs-stream\0\x01\0\0\0"), ...commands]);
   const checking = new StreamCheck({ vmid: 100, volume: "root" }, { from, to });
-  for (let at = 0; at < stream.length; at += pieceBytes) checking.take(stream.subarray(at, at + pieceBytes));
+  // One buffer for all pieces, as in a transfer.
+  const piece = Buffer.alloc(pieceBytes);
+  for (let at = 0; at < stream.length; at += pieceBytes) checking.take(piece.subarray(0, stream.copy(piece, 0, at)));
   return checking.name;
 }
 

@@ -42,7 +42,8 @@ export class StreamCheck {
       const part = piece.subarray(at, at + bytes);
       at += part.length;
       this.#next.bytes -= part.length;
-      if (read !== undefined) this.#gathered.push(part);
+      // A copy, because the piece is overwritten by the next ones.
+      if (read !== undefined) this.#gathered.push(Buffer.from(part));
       if (this.#next.bytes > 0) return;
       this.#next = { bytes: HEADER_BYTES, read: (header) => this.#command(header) };
       read?.(Buffer.concat(this.#gathered.splice(0)));

@@ -6,7 +6,7 @@ import type { CopyMark, StorageDriver, VolumeRef, VolumeState } from "../../../s
 import type { VolumeStream } from "../../target.ts";
 import { Connection } from "../connection.ts";
 import { MAX_ANSWER_BYTES } from "../frames.ts";
-import { TLS_VERSION, type TlsIdentity } from "../identity.ts";
+import { TLS_SETTINGS, type TlsIdentity } from "../identity.ts";
 import { receiveStream } from "../receive.ts";
 import { sendStream } from "../send.ts";
 
@@ -56,7 +56,7 @@ export class Release1Client {
   async #with<T>(request: object, work: (result: unknown, connection: Connection) => Promise<T>): Promise<T> {
     const socket = connect({
       ...this.#identity,
-      ...TLS_VERSION,
+      ...TLS_SETTINGS,
       host: "127.0.0.1",
       port: this.#port,
       checkServerIdentity: () => undefined,
@@ -79,7 +79,7 @@ export class Release1Client {
 /** Its receiving side, for one storage. @param port 0: any */
 export async function startRelease1Server(storage: StorageDriver, identity: TlsIdentity, port = 0) {
   const open = new Set<TLSSocket>();
-  const server = createServer({ ...identity, ...TLS_VERSION, requestCert: true, rejectUnauthorized: true });
+  const server = createServer({ ...identity, ...TLS_SETTINGS, requestCert: true, rejectUnauthorized: true });
   server.on("secureConnection", async (socket) => {
     open.add(socket);
     const connection = new Connection(socket, MAX_ANSWER_BYTES);
