@@ -57,6 +57,7 @@ const job = (status: ReplicationJobStatus): ReplicationJob =>
   ({ spec: { guestName: "web1", targetNodeName: "n2" }, status }) as ReplicationJob;
 const copy = (nodeName: string, creationTime: string) => ({ nodeName, snapshotName: "s", creationTime });
 const time = (minute: number) => `2026-11-21T00:0${minute}:00Z`;
+const NOW = Date.parse(time(9));
 
 test("a copy is as new as the newest that any job brought there, though its job has turned round and copies elsewhere", () => {
   const turned = job({
@@ -67,8 +68,8 @@ test("a copy is as new as the newest that any job brought there, though its job 
   const another = job({ targetNodeName: "n3", copies: [copy("n3", time(5)), copy("n2", time(2))] });
   const times = { n1: time(9), n2: time(2), n3: time(5) };
   const ofNodes = Object.entries(times).map(([node, at]) => [node, Date.parse(at)] as const);
-  assert.deepEqual(new Map([...copyTimes([turned, another])].sort()), new Map(ofNodes));
-  assert.deepEqual(copyTimes([job({ targetNodeName: "n2", lastSyncTime: time(9) })]), new Map());
+  assert.deepEqual(new Map([...copyTimes([turned, another], NOW)].sort()), new Map(ofNodes));
+  assert.deepEqual(copyTimes([job({ targetNodeName: "n2", lastSyncTime: time(9) })], NOW), new Map());
 });
 
 describe("the data with which a guest would start on a node", () => {
@@ -85,7 +86,7 @@ describe("the data with which a guest would start on a node", () => {
     const volumes = on.map((storageName) => ({ name: storageName, storageName, replicate: true, ...more }));
     const known = { volumes: volumes.map(({ name }) => ({ name })), ...status };
     const there = { metadata: { name: "web1" }, spec: { volumes }, status: known } as unknown as Guest;
-    return ["n1", "n2", "n3"].map(dataTimesOf(there, cluster, [job({ copies: [copy("n2", time(2))] })]));
+    return ["n1", "n2", "n3"].map(dataTimesOf(there, cluster, [job({ copies: [copy("n2", time(2))] })], NOW));
   };
 
   it("is the newest where it ran last, that of a copy elsewhere, and has to be sent to any other node", () => {

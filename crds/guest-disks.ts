@@ -1,6 +1,7 @@
 /** Which volumes of a guest have disks, and how new the data is that each node has of them. */
 import { PROVISIONED_ANNOTATION } from "./names.ts";
 import type { Cluster, Guest, ReplicationJob } from "./types.ts";
+import { isInFuture } from "./wrong-clock.ts";
 
 /** Whether the guest has had disks before. Its status says so, or, if that was lost, its annotation. */
 export function hadDisks({ metadata, status }: Guest): boolean {
@@ -37,15 +38,20 @@ export function isNewestOn(node: string, guest: Guest, volume: string): boolean 
   return (nodeOfDisk(guest, volume) ?? node) === node;
 }
 
+/** The time of a copy that was stamped by a clock that was ahead. It can be used, but it is older than any other, and than any limit. */
+export const UNKNOWN_TIME = 1;
+
 /**
  * The nodes with a copy of a guest, and the time of the newest one there, in milliseconds since the epoch. A job's lastSyncTime would not do: it is
  * about the node that the job copies to now.
  * @param jobs those of the guest
  */
-export function copyTimes(jobs: readonly ReplicationJob[]): ReadonlyMap<string, number> {
+export function copyTimes(jobs: readonly ReplicationJob[], wallMs: number): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
-  for (const { nodeName, creationTime } of jobs.flatMap(({ status }) => status?.copies ?? []))
-    times.set(nodeName, Math.max(times.get(nodeName) ?? 0, Date.parse(creationTime)));
+  for (const { nodeName, creationTime } of jobs.flatMap(({ status }) => status?.copies ?? [])) {
+    const time = isInFuture(creationTime, wallMs) ? UNKNOWN_TIME : Date.parse(creationTime);
+    times.set(nodeName, Math.max(times.get(nodeName) ?? 0, time));
+  }
   return times;
 }
 
@@ -58,8 +64,9 @@ export function dataTimesOf(
   guest: Guest,
   { spec }: Pick<Cluster, "spec">,
   jobs: readonly ReplicationJob[],
+  wallMs: number,
 ): (node: string) => number | undefined {
-  const copies = copyTimes(jobs);
+  const copies = copyTimes(jobs, wallMs);
   const fresh = newVolumes(guest);
   const volumes = (guest.spec.volumes ?? []).map(({ name, storageName, replicate }) => {
     const storage = spec.storages?.find((each) => each.name === storageName);

@@ -21,7 +21,7 @@ export { ADOPT_ANNOTATION, ADOPTED, beginAnew, decidedOf, isAdopted } from "./ad
 export { conditionOf, type Finding, findCondition } from "./conditions.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
-export { copyTimes, dataTimesOf, hadDisks, isNewestOn, newVolumes, nodeOfDisk } from "./guest-disks.ts";
+export { copyTimes, dataTimesOf, hadDisks, isNewestOn, newVolumes, nodeOfDisk, UNKNOWN_TIME } from "./guest-disks.ts";
 export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {
   AUTHORITIES,
@@ -95,6 +95,7 @@ export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "
 export * from "./types.ts";
 export { type VmidTwins, vmidNotUnique, vmidTwins } from "./vmid-twins.ts";
 export { MANAGERS, undeclaredFields, WRITERS } from "./writers.ts";
+export { isInFuture } from "./wrong-clock.ts";
 
 /** Group and version of every kind of the API. */
 export const API_VERSION = "quorate.dev/v1alpha1";

@@ -6,6 +6,7 @@ import {
   type HAResource,
   isLeaving,
   type ResolvedRule,
+  UNKNOWN_TIME,
 } from "../crds/index.ts";
 import { duration } from "./age.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -16,7 +17,7 @@ export interface NodeVerdict {
   readonly state: string;
   /** The higher, the more preferred; undefined where neither a group nor a rule names the node. */
   readonly priority: number | undefined;
-  /** The guest's data there: `here`, `shared`, the age of the copy, `none`, `?` where the job does not say,
+  /** The guest's data there: `here`, `shared`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
    * or "" for a guest without volumes or node. */
   readonly data: string;
   readonly verdict: string;
@@ -192,7 +193,8 @@ function dataOn(view: ClusterView, guest: Guest | undefined, node: string): stri
   if (volumes.every(({ storageName: storage }) => storages.find(({ name }) => name === storage)?.shared === true))
     return "shared";
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  const copyTime = copyTimes(jobs).get(node);
+  const copyTime = copyTimes(jobs, view.nowMs).get(node);
+  if (copyTime === UNKNOWN_TIME) return "? old";
   if (copyTime !== undefined) return `${duration(view.nowMs - copyTime)} old`;
   return jobs.some(({ spec, status }) => (status?.targetNodeName ?? spec.targetNodeName) === node)
     ? "none yet"

@@ -1,3 +1,4 @@
+import { isInFuture } from "../crds/index.ts";
 import { ageOf, duration, until } from "./age.ts";
 import { type Palette, paintOfState } from "./palette.ts";
 import type { ClusterReport, GuestReport, JobReport, NodeReport, ProblemReport, StatusReport } from "./reports.ts";
@@ -146,6 +147,7 @@ export function jobTable(jobs: readonly JobReport[], nowMs: number, { colours, w
 function dataAge({ lastSyncTime, fresh }: JobReport, nowMs: number, colours: Palette): Cell {
   const age = ageOf(lastSyncTime, nowMs);
   if (age === undefined) return { text: "never", paint: colours.warn };
+  if (isInFuture(lastSyncTime, nowMs)) return { text: "?", paint: colours.warn };
   return { text: age, paint: fresh === false ? colours.bad : (text) => text };
 }
 

@@ -239,6 +239,7 @@ export class ClusterCrm {
       requests,
       // A leader that has not seen it as a member counts the age of data up to now.
       memberUntil: (node) => wallAt(now, observer.lastMemberAt(node) ?? now.elapsedMs),
+      wallMs: now.wallMs,
       spentResults: this.#spentResults,
     });
   }

@@ -6,6 +6,7 @@ import {
   type Guest,
   type HAResource,
   type ReplicationJob,
+  UNKNOWN_TIME,
 } from "../../crds/index.ts";
 import { dataOf, freshness } from "./data-loss.ts";
 import type { GuestRecord } from "./step/index.ts";
@@ -20,7 +21,7 @@ const jobs = Object.entries(copies).map(([nodeName, time]) => {
 });
 
 /** A guest whose node was a member until 10:55. */
-function web1({ limit, accepted }: { limit?: number; accepted?: string } = {}) {
+function web1({ limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: number; accepted?: string } = {}) {
   const annotations = accepted === undefined ? {} : { [DATA_LOSS_ANNOTATION]: accepted };
   const resource = {
     metadata: { name: "web1", namespace: "lab", annotations },
@@ -33,7 +34,7 @@ function web1({ limit, accepted }: { limit?: number; accepted?: string } = {}) {
     status: { lastNodeName: "n1", volumes: [{ name: "root" }] },
   } as unknown as Guest;
   const until = (node: string) => (node === "n1" ? at(55) : 0);
-  return { resource, data: dataOf(resource, guest, jobs, { cluster, nodes, memberUntil: until }) };
+  return { resource, data: dataOf(resource, guest, jobs, { cluster, nodes, memberUntil: until, wallMs }) };
 }
 
 describe("the data of a guest", () => {
@@ -41,6 +42,10 @@ describe("the data of a guest", () => {
     const dataTimes = { n1: Infinity, n2: at(50), n3: at(20) };
     assert.deepEqual(web1().data, { dataTimes });
     assert.deepEqual(web1({ limit: 600 }).data, { dataTimes, oldestData: at(45) });
+  });
+
+  it("is the oldest of all where a clock that was ahead has stamped it", () => {
+    assert.deepEqual(web1({ wallMs: at(30) }).data.dataTimes, { n1: Infinity, n2: UNKNOWN_TIME, n3: at(20) });
   });
 
   it("may be older with a person's consent, which is for one recovery", () => {

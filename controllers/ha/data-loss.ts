@@ -6,6 +6,7 @@ import {
   type Guest,
   type HAResource,
   type ReplicationJob,
+  UNKNOWN_TIME,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { Finding } from "../conditions.ts";
@@ -21,6 +22,7 @@ export interface DataPlaces {
   readonly nodes: readonly string[];
   /** When the node was last seen as a member, in milliseconds since the epoch. */
   readonly memberUntil: (node: string) => number;
+  readonly wallMs: number;
 }
 
 /**
@@ -31,10 +33,10 @@ export function dataOf(
   { metadata, spec, status }: HAResource,
   guest: Guest,
   jobs: readonly ReplicationJob[],
-  { cluster, nodes, memberUntil }: DataPlaces,
+  { cluster, nodes, memberUntil, wallMs }: DataPlaces,
 ): Data {
   if ((guest.spec.volumes ?? []).length === 0) return {};
-  const timeOn = dataTimesOf(guest, cluster, jobs);
+  const timeOn = dataTimesOf(guest, cluster, jobs, wallMs);
   const times = nodes.flatMap((node) => {
     const time = timeOn(node);
     return time === undefined ? [] : [[node, time] as const];
@@ -83,7 +85,9 @@ export function freshness(
         .sort()
         .join(", ")} could go on with it`,
     );
-  const old = `the newest copy, on ${where}, is of ${rfc3339(time)}, which is older than spec.maxDataAgeSeconds allows`;
+  const age =
+    time === UNKNOWN_TIME ? "was stamped by a clock that was ahead, so it may be" : `is of ${rfc3339(time)}, which is`;
+  const old = `the newest copy, on ${where}, ${age} older than spec.maxDataAgeSeconds allows`;
   const consent = `kubectl quorate consent ${name} -n ${namespace}`;
   return isLost
     ? finding(

@@ -1,5 +1,5 @@
 /** Details of a failover for people. No decision depends on them. Pure. */
-import { copyTimes } from "../../crds/index.ts";
+import { copyTimes, UNKNOWN_TIME } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -16,13 +16,14 @@ export function failoverNotes(
 ): FailoverNotes | undefined {
   if (failover === undefined) return undefined;
   const lastMember = lastMemberAt(failover.from);
-  const synced = copyTimes(jobs.filter(({ spec }) => spec.guestName === guest)).get(node);
+  const own = jobs.filter(({ spec }) => spec.guestName === guest);
+  const synced = copyTimes(own, now.wallMs).get(node);
   const cut = lastMember === undefined ? undefined : wallAt(now, lastMember);
   return {
     reason: "NodeFenced",
     ...(cut === undefined ? {} : { cutTime: rfc3339(cut) }),
     fenceTime: rfc3339(wallAt(now, failover.fencedAt)),
-    ...(cut === undefined || synced === undefined
+    ...(cut === undefined || synced === undefined || synced === UNKNOWN_TIME
       ? {}
       : { ageOfDataSeconds: Math.max(0, Math.round((cut - synced) / 1000)) }),
   };

@@ -127,6 +127,7 @@ class Restored {
       sights: this.observer.sights(input, this.now),
       requests: [],
       memberUntil: () => 0,
+      wallMs: 0,
     });
     this.last = crmStep(this.state, view, this.now, DEFAULT_CRM_PARAMETERS);
     this.state = this.last.state;

@@ -32,6 +32,7 @@ function view(
     sights: new Map(),
     requests: [],
     memberUntil: () => 0,
+    wallMs: 0,
   });
 }
 

@@ -54,6 +54,7 @@ export interface ViewInput {
   readonly requests: readonly GuestRequest[];
   /** See DataPlaces. */
   readonly memberUntil: DataPlaces["memberUntil"];
+  readonly wallMs: number;
   /** HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an answer. */
   readonly spentResults?: ReadonlyMap<string, string>;
   /** See CrmView. */
@@ -139,13 +140,14 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
  * not end the guard of its guests.
  */
 function guestViews(
-  { objects, spentResults, memberUntil }: ViewInput,
+  { objects, spentResults, memberUntil, wallMs }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
 ): Record<string, GuestView> {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const measured = measuredLoads(objects);
   const jobs = Map.groupBy(objects.jobs, ({ spec }) => spec.guestName);
-  const places = { cluster: objects.cluster, nodes: objects.nodes.map(({ metadata }) => metadata.name), memberUntil };
+  const nodes = objects.nodes.map(({ metadata }) => metadata.name);
+  const places = { cluster: objects.cluster, nodes, memberUntil, wallMs };
   const incomplete = new Set(complaints(objects).map((complaint) => complaint.resource.metadata.name));
   const views: Record<string, GuestView> = {};
   for (const resource of objects.resources) {

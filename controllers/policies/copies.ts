@@ -1,5 +1,5 @@
 /** The copies that a guest's replication jobs make. Pure. */
-import { type ClusterNode, findCondition, type ReplicationJob } from "../../crds/index.ts";
+import { type ClusterNode, findCondition, isInFuture, type ReplicationJob } from "../../crds/index.ts";
 import { targetOf } from "../replication/index.ts";
 
 export interface Copying {
@@ -37,10 +37,10 @@ export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode
   );
 }
 
-/** The copy is older than this, or missing for that long. */
+/** The copy is older than this, or may be, or is missing for that long. */
 export function isOlder(each: Copying, seconds: number, wallMs: number): boolean {
   const since = copyTimeOf(each) ?? each.job.metadata.creationTimestamp ?? "";
-  return wallMs - Date.parse(since) > seconds * 1000;
+  return isInFuture(since, wallMs) || wallMs - Date.parse(since) > seconds * 1000;
 }
 
 /** Its agent works. */

@@ -5,6 +5,7 @@ import {
   findCondition,
   GUESTS,
   type Guest,
+  isInFuture,
   MANAGERS,
   REPLICATION_JOBS,
   type ReplicationJob,
@@ -24,9 +25,8 @@ import {
   tell,
   type Work,
 } from "../runtime/index.ts";
-import { decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
+import { AHEAD_LOOK_MS, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
 import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
-import { AHEAD_LOOK_MS, isInFuture } from "./wrong-clock.ts";
 
 export interface ReplicationFacts {
   /** Objects that may have been deleted together with a deleted job, read from the API server, by the job's name. */

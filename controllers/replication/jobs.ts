@@ -8,6 +8,7 @@ import {
   type Condition,
   findCondition,
   type Guest,
+  isInFuture,
   type ReplicationJob,
   type ReplicationJobStatus,
   type ReplicationState,
@@ -19,7 +20,6 @@ import { parseSchedule, type Schedule } from "./calendar-grammar.ts";
 import { planJob, type SkipReason } from "./planner.ts";
 import { COPIES_UNWANTED, copiesUnwanted } from "./removal.ts";
 import { delayOf } from "./spread.ts";
-import { AHEAD_LOOK_MS, isInFuture } from "./wrong-clock.ts";
 
 export interface JobsView {
   readonly cluster: Cluster | undefined;
@@ -162,6 +162,9 @@ interface Sound {
   readonly target: string;
   readonly schedule: Schedule;
 }
+
+/** A job whose last try is in the future is planned anew so often. That try counts as this long ago, so that the agent sees each time that is due. */
+export const AHEAD_LOOK_MS = 20_000;
 
 /** The planner's answer for a valid job. */
 function scheduled(

@@ -1,8 +1,7 @@
 import type { Clock } from "../../clock.ts";
-import type { ReplicationJob } from "../../crds/index.ts";
+import { isInFuture, type ReplicationJob } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 import { lateFrom } from "./lateness.ts";
-import { isInFuture } from "./wrong-clock.ts";
 
 export interface ShownJobs {
   readonly jobs: () => readonly ReplicationJob[];
