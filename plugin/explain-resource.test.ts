@@ -154,6 +154,22 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(text, /^n3 +Online +- +none +only when no node of group first-two can take it; without a copy/m);
   });
 
+  it("says of a node that its copy is too old, or lacks a volume", () => {
+    const ofN2 = (maxDataAgeSeconds: number, replicate = true) => {
+      const view = labView(NOW, (drafts) =>
+        changed(drafts, "Guest", "web1", ({ spec, status }) => ({
+          spec: { ...spec, volumes: [{ name: "root", storageName: "tank", size: "1Gi", replicate }] },
+          status: { ...status, volumes: [{ name: "root" }] },
+        })),
+      );
+      const { resources } = webWith({}, { maxDataAgeSeconds });
+      return /^n2 .*; (.*)$/m.exec(why({ ...view, resources, nowMs: NOW + 60_000 }))?.[1];
+    };
+    assert.equal(ofN2(120), undefined);
+    assert.equal(ofN2(60), "its copy is older than maxDataAgeSeconds, so only with your consent");
+    assert.equal(ofN2(120, false), "a volume is not replicated, so it cannot start there");
+  });
+
   it("lets a strict rule in force go before the group", () => {
     const view = labView(NOW, (drafts) => [
       ...drafts,

@@ -1,10 +1,12 @@
 import {
   type ClusterNode,
   copyTimes,
+  dataTimesOf,
   findCondition,
   type Guest,
   type HAResource,
   isLeaving,
+  NOT_CONFIRMED,
   type ResolvedRule,
   UNKNOWN_TIME,
 } from "../crds/index.ts";
@@ -46,7 +48,7 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
     const isHere = (resource.status?.nodeName ?? guest?.status?.nodeName) === name;
     const against = objection(view, resource, node, preference);
     const data = dataOn(view, guest, name);
-    const lacks = lackOf(view, guest, name, data);
+    const lacks = guest && lackOf(view, resource, guest, name);
     const verdict = isHere ? here(against) : (against ?? `${rank(priority, best, preference)}${lacks ?? ""}`);
     return {
       node: name,
@@ -143,13 +145,23 @@ function unusable(node: ClusterNode): string | undefined {
 }
 
 /** Why HA does not recover the guest there. Its own node, while it is online, can send the data. */
-function lackOf(view: ClusterView, guest: Guest | undefined, node: string, data: string): string | undefined {
-  const missing = (guest?.spec.volumes ?? []).find(({ storageName: storage }) => {
+function lackOf(view: ClusterView, resource: HAResource, guest: Guest, node: string): string | undefined {
+  const missing = (guest.spec.volumes ?? []).find(({ storageName: storage }) => {
     const nodes = view.cluster.spec.storages?.find(({ name }) => name === storage)?.nodeNames;
     return nodes !== undefined && !nodes.includes(node);
   });
   if (missing !== undefined) return `; without storage ${missing.storageName} it cannot start there`;
-  return data === "none" || data === "none yet" ? "; without a copy of its data it cannot start there" : undefined;
+  if (dataOn(view, guest, node).startsWith("none")) return "; without a copy of its data it cannot start there";
+  const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const time = dataTimesOf(guest, view.cluster, jobs, view.nowMs)(node) ?? 0;
+  if (time === 0) return "; a volume is not replicated, so it cannot start there";
+  // The age of data counts until their node was lost.
+  const ready = findCondition(guest, "Ready");
+  const until = ready?.reason === NOT_CONFIRMED ? Date.parse(ready.lastTransitionTime) : view.nowMs;
+  const { maxDataAgeSeconds = Infinity } = resource.spec;
+  return until - time > maxDataAgeSeconds * 1000
+    ? "; its copy is older than maxDataAgeSeconds, so only with your consent"
+    : undefined;
 }
 
 function apartFrom(view: ClusterView, resource: string, node: string): string | undefined {
