@@ -69,6 +69,7 @@ const runs = counter("quorate_replication_runs_total", "Runs of the jobs that se
   "namespace",
   "replicationjob",
   "outcome",
+  "reason",
 ]);
 const sentBytes = counter("quorate_replication_sent_bytes_total", "Bytes that good runs have sent from this node.", [
   "namespace",
@@ -357,7 +358,8 @@ export class JobRunner {
     await display.end();
     this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
     const run = { job: name, namespace, run: result.log };
-    runs.inc({ namespace, replicationjob: name, outcome: result.outcome });
+    const reason = result.outcome === "Succeeded" ? "" : result.reason;
+    runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
     let outcome = written ?? base;
     if (result.outcome === "Succeeded") {
       log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");

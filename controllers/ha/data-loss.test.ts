@@ -63,6 +63,7 @@ describe("the condition Fresh", () => {
 
   it("names the nodes that could go on with the guest", () => {
     assert.deepEqual(fresh(undefined, "Started"), ["True", "Copied", "n2, n3 could go on with it"]);
+    assert.equal(fresh(600, "Started")[2], "n2 could go on with it");
   });
 
   it("warns before its node is lost: there is no copy, or only old ones", () => {

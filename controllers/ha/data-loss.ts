@@ -73,7 +73,7 @@ export function freshness(
   const [newest] = copies;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
-    return finding("False", "NoCopy", `no other node that is online has a copy of its data: ${waits}`);
+    return finding("False", "NoCopy", `no other node that may take it now has a copy of its data: ${waits}`);
   }
   const [where, time] = newest;
   if (time >= oldestData)
@@ -81,6 +81,7 @@ export function freshness(
       "True",
       "Copied",
       `${copies
+        .filter(([, each]) => each >= oldestData)
         .map(([other]) => other)
         .sort()
         .join(", ")} could go on with it`,

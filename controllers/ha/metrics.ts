@@ -1,5 +1,7 @@
+import { findCondition, type HAResource } from "../../crds/index.ts";
 import { counter, gauge, histogram } from "../../kube/index.ts";
 import { named } from "../../named.ts";
+import { FRESH } from "./data-loss.ts";
 import {
   AFTER_FAILURE,
   type CrmState,
@@ -38,9 +40,15 @@ export class CrmMetrics {
     this.#started(result.state, now);
   }
 
+  /** Their conditions are read at a scrape. */
+  show(resources: readonly HAResource[]): void {
+    shownResources.set(this.#namespace, resources);
+  }
+
   /** This replica no longer leads, or the cluster is gone. The last values no longer hold. */
   forget(): void {
     shown.delete(this.#namespace);
+    shownResources.delete(this.#namespace);
     this.#recoveries.clear();
     this.#stranded.clear();
   }
@@ -114,6 +122,7 @@ interface Shown {
 
 /** What each cluster was like after the last step, for the gauges. */
 const shown = new Map<string, Shown>();
+const shownResources = new Map<string, readonly HAResource[]>();
 
 const stateChanges = counter("quorate_ha_guest_state_changes_total", "Changes of state of guests under HA.", [
   "namespace",
@@ -166,5 +175,18 @@ gauge(
   (g) => {
     g.reset();
     for (const [namespace, { rulesDropped }] of shown) g.set({ namespace }, rulesDropped);
+  },
+);
+gauge(
+  "quorate_ha_guest_without_fresh_copy",
+  "1 for each guest under HA whose condition Fresh is False.",
+  ["namespace", "guest", "reason"],
+  (g) => {
+    g.reset();
+    for (const [namespace, resources] of shownResources)
+      for (const resource of resources) {
+        const fresh = findCondition(resource, FRESH);
+        if (fresh?.status === "False") g.set({ namespace, guest: resource.metadata.name, reason: fresh.reason }, 1);
+      }
   },
 );

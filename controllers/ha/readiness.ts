@@ -6,7 +6,7 @@ import type { Finding } from "../conditions.ts";
 import { freshness } from "./data-loss.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { nodesThatRun } from "./running.ts";
-import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestRecord } from "./step/index.ts";
+import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestRecord, rulesOf } from "./step/index.ts";
 
 /** What is known of a guest in addition to its record. */
 export interface GuestSight {
@@ -35,14 +35,24 @@ export function sightOf(
   const silent = new Set(
     objects.nodes.map(({ metadata }) => metadata.name).filter((name) => named(view.nodes, name)?.agentAlive !== true),
   );
-  const isOnline = (node: string) => !silent.has(node) && named(view.nodes, node)?.member === true;
+  const { preference } = rulesOf(view).compiled;
+  const mayTake = (guest: string) => (node: string) => {
+    const { strict, nodes = {} } = preference.get(guest) ?? {};
+    return takesGuests(view, node) && (strict !== true || named(nodes, node) !== undefined);
+  };
   return (name, node) => {
     const heard = !settled || !silent.has(node);
     const lost = !heard && named(view.nodes, node)?.member === false;
     const data = named(view.guests, name) ?? {};
-    const fresh: GuestSight["fresh"] = (resource, record) => freshness(resource, record, data, isOnline);
+    const fresh: GuestSight["fresh"] = (resource, record) => freshness(resource, record, data, mayTake(name));
     return { guest: guests.get(name), runsOn: nodesThatRun(name, objects.leases), heard, lost, fresh };
   };
+}
+
+/** The node is online with its agent, and is neither in maintenance nor leaving. */
+export function takesGuests({ nodes }: CrmView, name: string): boolean {
+  const node = named(nodes, name);
+  return node?.member === true && node.agentAlive && !node.maintenance && node.leaving !== true;
 }
 
 /** @param message replaces the message of the condition; empty: the condition has its own message */

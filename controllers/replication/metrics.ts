@@ -64,3 +64,9 @@ gauge(
   LABELS,
   ofJobs(({ status }) => (status?.lastAttemptTime === undefined ? undefined : (status.failCount ?? 0))),
 );
+gauge(
+  "quorate_replication_next_run_timestamp_seconds",
+  "When the next run of a job is due.",
+  LABELS,
+  ofJobs(({ status }) => (status?.nextSyncTime === undefined ? undefined : Date.parse(status.nextSyncTime) / 1000)),
+);

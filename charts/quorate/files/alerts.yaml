@@ -78,6 +78,14 @@ groups:
         annotations:
           summary: HA gave up a guest of {{ $labels.namespace }}
           description: The condition Error of its HAResource says why, and the way out.
+      - alert: QuorateNoFreshCopy
+        expr: max by (namespace, guest) (quorate_ha_guest_without_fresh_copy) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: No node that may take {{ $labels.guest }} of {{ $labels.namespace }} has a fresh copy of it
+          description: >-
+            If its host is lost now, the guest stays down. kubectl quorate why {{ $labels.guest }} -n {{ $labels.namespace }} says what each node lacks.
       - alert: QuorateReplicaLate
         expr: max by (namespace, replicationjob) (quorate_replication_late_seconds) > 0
         for: 5m

@@ -158,7 +158,8 @@ function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped
 /** Rules change rarely, and there are many steps. So the compiled rules are kept until something that they depend on changes. */
 const compiled = new WeakMap<CrmView["rules"], { key: string; groups: CrmView["groups"]; rules: RuleSet }>();
 
-function rulesOf(view: CrmView): RuleSet {
+/** The rules and groups of the view, as placement heeds them. */
+export function rulesOf(view: CrmView): RuleSet {
   const groups = groupsOf(view);
   const nodes = Object.keys(view.nodes).length;
   const key = `${nodes} ${[...groups].join()}`;

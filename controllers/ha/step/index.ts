@@ -1,5 +1,5 @@
 export { answerOf, guards, isDone } from "./answers.ts";
-export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "./crm-step.ts";
+export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf } from "./crm-step.ts";
 export { DROP_REASONS } from "./drop-reasons.ts";
 export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";

@@ -33,6 +33,7 @@ import {
   leaseHolder,
   type ResourceType,
   renewLease,
+  rfc3339,
   takeLease,
 } from "../../../kube/index.ts";
 import { ManualClock } from "../../../kube/testing/index.ts";
@@ -262,6 +263,21 @@ export class CrmWorld {
       { kind: "HAResource", metadata: { name }, spec },
     ]);
     await this.bind(name, node);
+  }
+
+  /** The guest has run with a local disk, and this node has a copy of it. */
+  async copy(name: string, nodeName: string, ageMs: number): Promise<void> {
+    const { client, namespace } = this;
+    const job = `${name}.${nodeName}`;
+    const volumes = [{ name: "root", storageName: "tank", size: "1Gi" }];
+    await this.apply([
+      { kind: "Guest", metadata: { name }, spec: { ...(await this.get(GUESTS, name)).spec, volumes } },
+      { kind: "ReplicationJob", metadata: { name: job }, spec: { guestName: name, targetNodeName: nodeName } },
+    ]);
+    const how = { fieldManager: "test", subresource: "status" } as const;
+    await client.mergePatch(GUESTS, { namespace, name }, { status: { volumes: [{ name: "root" }] } }, how);
+    const copies = [{ nodeName, snapshotName: "s", creationTime: rfc3339(this.clock.wallMs() - ageMs) }];
+    await client.mergePatch(REPLICATION_JOBS, { namespace, name: job }, { status: { copies } }, how);
   }
 
   /** As the guests controller places a guest, or an administrator of all of Kubernetes corrects its place. */
