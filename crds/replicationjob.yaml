@@ -72,12 +72,10 @@ spec:
         - name: Rate
           type: integer
           jsonPath: .status.progress.bytesPerSecond
-          priority: 1
           description: Bytes that the present run sends in a second.
         - name: ETA
           type: integer
           jsonPath: .status.progress.etaSeconds
-          priority: 1
           description: Seconds that its present volume will still take.
         - name: Reason
           type: string

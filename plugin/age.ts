@@ -1,4 +1,5 @@
 /** Durations and amounts for people. Pure. */
+import type { TransferProgress } from "../crds/index.ts";
 
 /** How long ago an RFC 3339 time was, such as `41s`, `3m20s`, `5h`, `2d`; undefined for a missing or unreadable time. */
 export function ageOf(time: string | undefined, nowMs: number): string | undefined {
@@ -35,4 +36,13 @@ export function bytes(count: number): string {
     unit += 1;
   }
   return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`;
+}
+
+/** How far a transfer is: `34 % (1.2 GiB of 3.5 GiB), 110 MiB/s, 20s left`. */
+export function progressText(progress: TransferProgress): string {
+  const { bytes: sent = 0, total = 0, bytesPerSecond, etaSeconds } = progress;
+  const share = total > 0 ? `${Math.floor((sent / total) * 100)} % (${bytes(sent)} of ${bytes(total)})` : bytes(sent);
+  const rate = bytesPerSecond === undefined ? "" : `, ${bytes(bytesPerSecond)}/s`;
+  const left = etaSeconds === undefined ? "" : `, ${duration(etaSeconds * 1000)} left`;
+  return `${share}${rate}${left}`;
 }

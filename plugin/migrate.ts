@@ -3,10 +3,9 @@ import type { Clock } from "../clock.ts";
 import { CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../crds/index.ts";
 import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
-import { duration } from "./age.ts";
+import { duration, progressText } from "./age.ts";
 import { notFound } from "./failures.ts";
 import type { Printer } from "./printer.ts";
-import { progressText } from "./show-replication.ts";
 
 export interface MigrateRequest {
   readonly namespace: string;

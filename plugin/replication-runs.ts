@@ -2,9 +2,10 @@ import type { Clock } from "../clock.ts";
 import { REPLICATION_JOBS, type ReplicationJob } from "../crds/index.ts";
 import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import { progressText } from "./age.ts";
 import { notFound } from "./failures.ts";
 import type { Printer } from "./printer.ts";
-import { newLines, outcomeOf, progressText } from "./show-replication.ts";
+import { newLines, outcomeOf } from "./show-replication.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;
 

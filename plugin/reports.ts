@@ -8,6 +8,7 @@ import {
   type ReplicationJob,
   type ReplicationRun,
 } from "../crds/index.ts";
+import { progressText } from "./age.ts";
 import { concerns, isBad, outOfDate } from "./attention.ts";
 import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
 
@@ -320,9 +321,7 @@ export function logReport({ metadata, status }: ReplicationJob): LogReport {
 function jobMessage(job: ReplicationJob): string | undefined {
   const { status } = job;
   const ready = findCondition(job, "Ready");
-  if (status?.state === "Running" && status.progress?.bytes !== undefined && (status.progress.total ?? 0) > 0) {
-    return `${Math.floor((status.progress.bytes / (status.progress.total ?? 1)) * 100)} % sent`;
-  }
+  if (status?.state === "Running" && status.progress !== undefined) return progressText(status.progress);
   if (ready?.reason === "TargetIsSource") return "waits: the guest is there";
   if (status?.state !== "Failed") return ready?.status === "False" ? ready.message : undefined;
   const { reason, message } = status.lastRun ?? {};

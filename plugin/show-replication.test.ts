@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { jobReports } from "./reports.ts";
 import { newLines } from "./show-replication.ts";
+import { changed, labView } from "./testing/lab.ts";
 
 describe("the new lines of a log", () => {
   it("are those after what was printed, also when the log has lost its first lines", () => {
@@ -29,4 +31,10 @@ describe("the new lines of a log", () => {
       }),
     );
   });
+});
+
+it("the list of jobs has the rate of a run, and the time that is left", () => {
+  const status = { state: "Running", progress: { bytes: 1024, total: 4096, bytesPerSecond: 512, etaSeconds: 6 } };
+  const view = labView(0, (drafts) => changed(drafts, "ReplicationJob", "web1.n2", () => ({ status })));
+  assert.equal(jobReports(view)[0]?.message, "25 % (1.0 KiB of 4.0 KiB), 512 B/s, 6s left");
 });

@@ -1,4 +1,4 @@
-import type { ReplicationJob, TransferProgress } from "../crds/index.ts";
+import type { ReplicationJob } from "../crds/index.ts";
 import { bytes, duration } from "./age.ts";
 import type { JobReport } from "./reports.ts";
 import { jobTable, type Look } from "./show-status.ts";
@@ -29,15 +29,6 @@ export function outcomeOf({ metadata, status }: ReplicationJob): string | undefi
   }
   const what = `${run.full === true ? "everything" : "what changed"}, ${bytes(run.bytes ?? 0)}`;
   return `${metadata.name}: succeeded${time} (${what})`;
-}
-
-/** How far a transfer is: `34 % (1.2 GiB of 3.5 GiB), 110 MiB/s, 20s left`. */
-export function progressText(progress: TransferProgress): string {
-  const { bytes: sent = 0, total = 0, bytesPerSecond, etaSeconds } = progress;
-  const share = total > 0 ? `${Math.floor((sent / total) * 100)} % (${bytes(sent)} of ${bytes(total)})` : bytes(sent);
-  const rate = bytesPerSecond === undefined ? "" : `, ${bytes(bytesPerSecond)}/s`;
-  const left = etaSeconds === undefined ? "" : `, ${duration(etaSeconds * 1000)} left`;
-  return `${share}${rate}${left}`;
 }
 
 /**
