@@ -251,7 +251,18 @@ spec:
                     - rule: >-
                         !self.matches('^ *$') &&
                         self.lowerAscii().matches('^ *((minute|hour|dai|week|month|quarter|semi-?annual|year|annual)ly|((sun|mon|tue|wed|thu|fri|sat)[a-z.,]*)?( *[0-9*/][0-9*:,./-]*)*)( +utc)? *$')
+                      messageExpression: >-
+                        self.lowerAscii().matches('(mon|tue|wed|thu|fri|sat|sun)[a-z]*-[a-z]') ?
+                        'days are not joined by a hyphen; write two dots, as in "mon..fri"' :
+                        self.lowerAscii().matches(' [a-z]+/[a-z]| [a-z]{1,2}[ecsdm]t *$') ?
+                        'a time zone does not belong into the schedule; remove it, and set timeZone, such as Europe/Berlin' :
+                        self.lowerAscii().matches('ly +[0-9*]') ?
+                        'a word such as daily stands alone; write "3:30" for every day at that time, or "mon 3:30" for every week' :
+                        'not a schedule; write days and times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"'
                       message: not a schedule; write days and times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"
+                    - rule: "!self.matches('/(6[1-9]|[7-9][0-9]|[1-9][0-9]{2,})[^-]*$')"
+                      message: >-
+                        a repetition begins anew with each hour or day, so it is at most 60; write "*/30", "*/2:00" for every two hours, or a list such as "0,8,16:30"
                     - rule: "!self.matches('^ *([^ ]+ +){4,}[^ ]+ *$')"
                       message: >-
                         too many words, as in a line of cron; write days and times, such as "3:00" for every day at three, "*/15" or

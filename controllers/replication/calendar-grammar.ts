@@ -37,6 +37,11 @@ export function parseSchedule(text: string): Schedule {
   const first = words[0];
   if (first === undefined) return refuse(undefined, "it is empty", 'write for example "*/15" (every 15 minutes)');
 
+  if (words.length >= 5)
+    refuse(undefined, "too many words, as in a line of cron", 'write for example "2:00" for every day at two');
+  const zone = words.find((word) => /^[a-z]+\/[a-z_/]+$/i.test(word.text));
+  if (zone) refuse(zone.at, `"${zone.text}" looks like a time zone`, "set it as the job's timeZone");
+
   const shorthand = SHORTHANDS.get(first.text.toLowerCase());
   if (shorthand !== undefined) {
     const extra = words[1];
@@ -44,7 +49,7 @@ export function parseSchedule(text: string): Schedule {
       refuse(
         extra.at,
         `"${extra.text}" after "${first.text}"`,
-        `"${first.text}" stands alone; it means "${shorthand}"`,
+        `"${first.text}" stands alone; it means "${shorthand}", which you can write with another time`,
       );
     return { ...parseSchedule(shorthand), text, utc };
   }
@@ -96,10 +101,10 @@ function parseWeekdays(word: Word, refuse: Refuse): number[] {
   const chosen = new Set<number>();
   for (const item of split(word, ",")) {
     const [from, to, more] = split(item, "..");
-    if (from === undefined || more)
+    if (from === undefined || more || item.text.includes("-"))
       return refuse(item.at, `"${item.text}" is no range of days`, 'write for example "mon..fri"');
-    const start = parseWeekday(from, word, refuse);
-    const end = to === undefined ? start : parseWeekday(to, word, refuse);
+    const start = parseWeekday(from, refuse);
+    const end = to === undefined ? start : parseWeekday(to, refuse);
     // A week has no beginning: `fri..mon` is four days.
     for (let day = start; ; day = (day + 1) % 7) {
       chosen.add(day);
@@ -109,14 +114,12 @@ function parseWeekdays(word: Word, refuse: Refuse): number[] {
   return [...chosen].sort((a, b) => a - b);
 }
 
-function parseWeekday(item: Word, word: Word, refuse: Refuse): number {
+function parseWeekday(item: Word, refuse: Refuse): number {
   const name = item.text.toLowerCase();
   const day = name.length < 3 ? -1 : DAY_NAMES.findIndex((full) => full.startsWith(name));
   if (day >= 0) return day;
   const days = "sun mon tue wed thu fri sat";
   if (item.text === "") return refuse(item.at, "a day is missing here", `write one of ${days}`);
-  if (/^[a-z]+\/[a-z_/]+$/i.test(word.text))
-    return refuse(word.at, `"${word.text}" looks like a time zone`, "set it as the job's timeZone");
   return refuse(
     item.at,
     `"${item.text}" is no day`,

@@ -48,6 +48,16 @@ describe("conformance data", () => {
   });
 });
 
+test("a schedule of another tool is refused with what to write", () => {
+  assert.throws(() => parseSchedule("0 2 * * *"), /line of cron; .*"2:00"/);
+  assert.throws(() => parseSchedule("Mon-Fri 3:00"), /"mon\.\.fri"/);
+  assert.throws(() => parseSchedule("2:00 Europe/Berlin"), /timeZone/);
+});
+
+test("a year that is named is found, however far away it is", () => {
+  assert.equal(nextRun(parseSchedule("2020-07-31"), 0, "UTC"), Date.UTC(2020, 6, 31) / 1000);
+});
+
 describe("the examples of the grammar", () => {
   /** Monday 2026-11-16 00:00 UTC. */
   const monday = 1_794_787_200;

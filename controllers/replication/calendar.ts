@@ -85,7 +85,7 @@ function nextWallTime(schedule: Schedule, from: number): number | undefined {
     const time = nextTimeOfDay(schedule, from - day * DAY);
     if (time !== undefined) return day * DAY + time;
   }
-  const lastYear = Math.min(yearOf(day) + YEARS_TO_LOOK, schedule.years?.at(-1) ?? Number.POSITIVE_INFINITY);
+  const lastYear = schedule.years?.at(-1) ?? yearOf(day) + YEARS_TO_LOOK;
   for (day += 1; ; day += 1) {
     const date = new Date(day * DAY * 1000);
     const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + 1];

@@ -2356,7 +2356,31 @@
     metadata: { name: web1.n2 }
     spec: { guestName: web1, targetNodeName: n2, schedule: "Mon-Fri 3:00" }
   error: |-
-    The ReplicationJob "web1.n2" is invalid: spec.schedule: Invalid value: "Mon-Fri 3:00": not a schedule; write days and times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"
+    The ReplicationJob "web1.n2" is invalid: spec.schedule: Invalid value: "Mon-Fri 3:00": days are not joined by a hyphen; write two dots, as in "mon..fri"
+
+- name: a time zone behind the time
+  manifest:
+    kind: ReplicationJob
+    metadata: { name: web1.n2 }
+    spec: { guestName: web1, targetNodeName: n2, schedule: "2:00 Europe/Berlin" }
+  error: |-
+    The ReplicationJob "web1.n2" is invalid: spec.schedule: Invalid value: "2:00 Europe/Berlin": a time zone does not belong into the schedule; remove it, and set timeZone, such as Europe/Berlin
+
+- name: daily with a time
+  manifest:
+    kind: ReplicationJob
+    metadata: { name: web1.n2 }
+    spec: { guestName: web1, targetNodeName: n2, schedule: "daily 03:30" }
+  error: |-
+    The ReplicationJob "web1.n2" is invalid: spec.schedule: Invalid value: "daily 03:30": a word such as daily stands alone; write "3:30" for every day at that time, or "mon 3:30" for every week
+
+- name: every 90 minutes
+  manifest:
+    kind: ReplicationJob
+    metadata: { name: web1.n2 }
+    spec: { guestName: web1, targetNodeName: n2, schedule: "*/90" }
+  error: |-
+    The ReplicationJob "web1.n2" is invalid: spec.schedule: Invalid value: "*/90": a repetition begins anew with each hour or day, so it is at most 60; write "*/30", "*/2:00" for every two hours, or a list such as "0,8,16:30"
 
 - name: a time zone that is a path
   manifest:
