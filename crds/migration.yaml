@@ -153,14 +153,15 @@ spec:
                   required: [acceptDataAgeSeconds]
                   description: >-
                     Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a migration needs its
-                    source. What was written after that replica is lost. Refused by this version (ForceNotAvailable).
+                    source. What was written after that replica stays on the old node, as a RecoveryPoint. It also takes a guest that is not
+                    under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence device.
                   properties:
                     acceptDataAgeSeconds:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 315360000
-                      description: The oldest replica you accept, in seconds; an older one is refused.
+                      description: The oldest replica you accept, in seconds before this Migration was made; an older one is refused.
                 ttlSecondsAfterFinished:
                   type: integer
                   format: int32
@@ -207,7 +208,7 @@ spec:
                 ageOfDataSeconds:
                   type: integer
                   format: int64
-                  description: How old the replica was that a forced migration started from. Not set by this version.
+                  description: With force, how old the replica on the target was when this Migration was made.
                 progress:
                   title: TransferProgress
                   type: object

@@ -30,7 +30,6 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
   ],
   ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],
   ["Migration", { guestName: "web1", targetNodeName: "n2", mode: "Live" }],
-  ["Migration", { guestName: "web1", targetNodeName: "n2", force: { acceptDataAgeSeconds: 60 } }],
 ];
 
 let controlPlane: ControlPlane;

@@ -23,7 +23,6 @@ export const NOT_YET: readonly NotYet[] = [
     value: "Live",
     instead: "the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate",
   },
-  { kind: "Migration", field: "spec.force", instead: "the Migration fails (ForceNotAvailable)" },
 ];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */

@@ -2130,6 +2130,11 @@ export interface GuestStatus {
    */
   nodeName?: string;
   /**
+   * The forced Migration that gave this guest, which is not under HA, to its node. The agent there starts it once.
+   * Written by the controllers, and removed when that Migration ends.
+   */
+  migrationUid?: string;
+  /**
    * Number of the guest, unique in the cluster; volumes and snapshots are named after it. Given once by the controllers.
    */
   vmid?: number;
@@ -3574,8 +3579,9 @@ export interface MigrationSpec {
   network?: string;
   /**
    * Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a
-   * migration needs its source. What was written after that replica is lost. Refused by this version
-   * (ForceNotAvailable).
+   * migration needs its source. What was written after that replica stays on the old node, as a RecoveryPoint. It also
+   * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence
+   * device.
    */
   force?: MigrationForce;
   /**
@@ -3600,12 +3606,13 @@ export const OnLiveUnavailable = ["Fail", "Relocate"] as const;
 
 /**
  * Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a
- * migration needs its source. What was written after that replica is lost. Refused by this version
- * (ForceNotAvailable).
+ * migration needs its source. What was written after that replica stays on the old node, as a RecoveryPoint. It also
+ * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence
+ * device.
  */
 export interface MigrationForce {
   /**
-   * The oldest replica you accept, in seconds; an older one is refused.
+   * The oldest replica you accept, in seconds before this Migration was made; an older one is refused.
    */
   acceptDataAgeSeconds: number;
 }
@@ -3644,7 +3651,7 @@ export interface MigrationStatus {
    */
   downtimeMilliseconds?: number;
   /**
-   * How old the replica was that a forced migration started from. Not set by this version.
+   * With force, how old the replica on the target was when this Migration was made.
    */
   ageOfDataSeconds?: number;
   /**

@@ -95,6 +95,11 @@ function addMoving(top: Command): void {
       "stop it, move it, start it, also where it could move while it runs (always so in this version)",
       false,
     )
+    .option(
+      "--accept-data-age <duration>",
+      "its node is dead: go on from the copy on the target, if that is no older than this, such as 30m",
+      durationOf,
+    )
     .option("--watch", "stay until each has moved, one after the other; exit code 1 when one has not", false)
     .action(
       withConnection(async (connection, names: readonly string[], options: MigrateOptions & SelectionFlags) => {
@@ -129,6 +134,7 @@ function wishOf(words: readonly string[]): "on" | "off" {
 
 interface MigrateOptions {
   readonly relocate: boolean;
+  readonly acceptDataAge?: number;
   readonly watch: boolean;
 }
 
@@ -138,7 +144,8 @@ async function migrate(
   target: string,
   options: MigrateOptions,
 ): Promise<void> {
-  const migration = await createMigration(client, { namespace, guest, target, relocate: options.relocate });
+  const { relocate, acceptDataAge: acceptDataAgeMs } = options;
+  const migration = await createMigration(client, { namespace, guest, target, relocate, acceptDataAgeMs });
   if (migration === undefined) {
     print(`${guest} is on ${target} already\n`);
     return;

@@ -13,6 +13,8 @@ export interface MigrateRequest {
   readonly target: string;
   /** Stop, move, start, also where the guest could move live. */
   readonly relocate: boolean;
+  /** Take it from its dead node, if the copy on the target is no older than this. */
+  readonly acceptDataAgeMs?: number | undefined;
 }
 
 type Api = Pick<KubeApi, "get" | "create">;
@@ -22,7 +24,7 @@ type Api = Pick<KubeApi, "get" | "create">;
  * @throws QuorateError GuestNotFound, ClusterNodeNotFound
  */
 export async function createMigration(client: Api, request: MigrateRequest): Promise<Migration | undefined> {
-  const { namespace, guest, target, relocate } = request;
+  const { namespace, guest, target, relocate, acceptDataAgeMs } = request;
   const [found, node] = await Promise.all([
     client.get(GUESTS, { namespace, name: guest }),
     client.get(CLUSTER_NODES, { namespace, name: target }),
@@ -36,6 +38,7 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
     guestName: guest,
     targetNodeName: target,
     ...(relocate ? { mode: "Relocate" } : {}),
+    ...(acceptDataAgeMs === undefined ? {} : { force: { acceptDataAgeSeconds: Math.floor(acceptDataAgeMs / 1000) } }),
   } as Migration["spec"];
   return client.create(MIGRATIONS, { metadata: { name, namespace }, spec }, { fieldManager: "kubectl-quorate" });
 }
@@ -65,7 +68,9 @@ export async function watchMigration(
     const { status, reason, message } = findCondition(now, "Succeeded") ?? {};
     const took = duration(clock.elapsedMs() - beganMs);
     if (status === "True") {
-      printer.line(`${now.spec.guestName} is on ${now.spec.targetNodeName} after ${took}${standstill(now)}`);
+      printer.line(
+        `${now.spec.guestName} is on ${now.spec.targetNodeName} after ${took}${standstill(now)}${dataAge(now)}`,
+      );
       return;
     }
     if (status === "False")
@@ -93,4 +98,9 @@ export function howToCancel({ metadata: { name, namespace } }: Migration): strin
 function standstill({ status }: Migration): string {
   const still = status?.downtimeMilliseconds;
   return still === undefined ? "" : `; it stood still for ${still < 1000 ? `${still} ms` : duration(still)}`;
+}
+
+function dataAge({ status }: Migration): string {
+  const age = status?.ageOfDataSeconds;
+  return age === undefined ? "" : `; its data were ${duration(age * 1000)} old`;
 }

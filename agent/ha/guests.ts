@@ -75,6 +75,9 @@ export function boundHere(
       ...(spec.startOrder === undefined ? {} : { order: spec.startOrder }),
       delay: spec.startDelaySeconds * 1000,
       onBoot: spec.onBoot && !isUnderHa(name) && status?.lock === undefined,
+      ...(status?.migrationUid === undefined || isUnderHa(name) || status.lock !== undefined
+        ? {}
+        : { migration: status.migrationUid }),
       running: running(name),
     }));
 }

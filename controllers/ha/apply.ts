@@ -1,11 +1,21 @@
 import type { Clock } from "../../clock.ts";
-import { CRM_HOLDER, GUESTS, GUESTS_ANNOTATION, MANAGERS, nodeLeaseName } from "../../crds/index.ts";
+import {
+  CRM_HOLDER,
+  GUESTS,
+  GUESTS_ANNOTATION,
+  type Guest,
+  MANAGERS,
+  type Migration,
+  nodeLeaseName,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../errors.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, takeLease } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
+import { bind } from "../guests/index.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type Known, type ProvenFence, writeOf } from "./effect-writes.ts";
+import { uidOf } from "./migration-verdict.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import type { CrmEffect } from "./step/index.ts";
 import { lockOf } from "./view.ts";
@@ -93,6 +103,25 @@ async function take(
     ...(proof === undefined ? {} : { proof }),
   });
   context.log.warn({ node, why }, "lease taken: the node is fenced");
+}
+
+/**
+ * Binds a guest that is not under HA to the target of a forced Migration, which has it started there. The stream of Leases may be late, and the
+ * node be back. So nothing is done unless its Lease in the store is still the one that was judged.
+ */
+export async function takeGuest(
+  guest: Guest,
+  migration: Migration,
+  { leases }: ClusterObjects,
+  context: ApplyContext,
+): Promise<void> {
+  const { client, namespace, signal } = context;
+  const source = guest.status?.nodeName ?? "";
+  const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(source) }, { signal });
+  if (lease?.metadata.resourceVersion !== leaseOf(source, leases)?.metadata.resourceVersion) return;
+  requireMayAct(context);
+  const given = { nodeName: migration.spec.targetNodeName, migrationUid: uidOf(migration) };
+  await execute(client, bind(guest, given, MANAGERS.ha), { signal });
 }
 
 /** Right before a write that cannot be taken back. @throws QuorateError LeadershipLost */

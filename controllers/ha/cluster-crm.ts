@@ -1,10 +1,10 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
 import type { Clock } from "../../clock.ts";
 import { classify } from "../../errors.ts";
-import { type EventRecorder, histogram, type KubeApi, rfc3339, type Write } from "../../kube/index.ts";
+import { type EventRecorder, histogram, type KubeApi, type Write } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
 import { execute, type Leadership, wallAt } from "../runtime/index.ts";
-import { type ApplyContext, applyCrmEffects } from "./apply.ts";
+import { type ApplyContext, applyCrmEffects, takeGuest } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import { type Begun, begunWith, isOverwritten, type Remembered, stateOnRecord } from "./beginning.ts";
 import { unrecoverableNodes } from "./cluster-status.ts";
@@ -195,7 +195,8 @@ export class ClusterCrm {
     if (!sameRound) this.#lastRound = now;
     const before = this.#begin(objects, leadership.incarnation, now);
     const view = this.#view(objects, before, sameRound, { elapsedMs: now, wallMs });
-    const result = crmStep(before, view, now, DEFAULT_CRM_PARAMETERS);
+    const facts = { objects, view, wallMs, settled: this.#isSettled(now) };
+    const result = crmStep(before, this.#migrations.steer({ ...facts, state: before }), now, DEFAULT_CRM_PARAMETERS);
     const context = this.#context(objects, view, leadership, now);
     const leasesChanged = await applyCrmEffects(result.effects, objects, context);
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
@@ -211,7 +212,10 @@ export class ClusterCrm {
       isWritten = await this.#tryAll(sideWrites(objects, result, context, moment), signal);
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
-    const moves = this.#migrations.writes(objects, result.state, result.refused, rfc3339(wallMs));
+    const after = { ...facts, state: result.state };
+    for (const [guest, migration] of this.#migrations.takings(after))
+      await takeGuest(guest, migration, objects, context);
+    const moves = this.#migrations.writes(after, result.refused);
     isWritten = (await this.#tryAll(moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
     const { storeWentBack } = result.state;
@@ -272,7 +276,7 @@ export class ClusterCrm {
         failoverNotes(objects, guest, record, { elapsedMs: now, wallMs: clock.wallMs() }, (node) =>
           observer.lastMemberAt(node),
         ),
-      sight: sightOf(objects, view, now - this.#listensSince > SETTLE_MS),
+      sight: sightOf(objects, view, this.#isSettled(now)),
       confirmFence: (node, leases) =>
         this.#watch.confirm(
           node,
@@ -283,6 +287,10 @@ export class ClusterCrm {
       fences: this.#fences,
       word: (disarm) => ({ leader, disarm, awaited, unrecoverable, quorate: view.quorate }),
     };
+  }
+
+  #isSettled(now: Milliseconds): boolean {
+    return now - this.#listensSince > SETTLE_MS;
   }
 
   #proofWrites({ nodes }: ClusterObjects, state: CrmState, view: CrmView): Write[] {

@@ -8,6 +8,8 @@ export interface MigrationVerdict {
   readonly state: NonNullable<MigrationStatus["state"]>;
   readonly reason: string;
   readonly message: string;
+  /** Of the copy that a forced Migration would start from. */
+  readonly ageOfDataSeconds?: number;
 }
 
 export interface MigrationFacts {
@@ -43,20 +45,14 @@ export function verdictOf(migration: Migration, first: Migration, facts: Migrati
   return atItsTurn(migration, record, facts);
 }
 
-const waits = (reason: string, message: string): MigrationVerdict => ({ state: "Pending", reason, message });
-const runs = (reason: string, message: string): MigrationVerdict => ({ state: "Running", reason, message });
-const failed = (reason: string, message: string): MigrationVerdict => ({ state: "Failed", reason, message });
+export const waits = (reason: string, message: string): MigrationVerdict => ({ state: "Pending", reason, message });
+export const runs = (reason: string, message: string): MigrationVerdict => ({ state: "Running", reason, message });
+export const failed = (reason: string, message: string): MigrationVerdict => ({ state: "Failed", reason, message });
 
 /** What is wrong with the Migration itself, whatever its guest does. */
-function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
+export function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
   const { guests, nodes } = objects;
   const { guestName: guest, targetNodeName: target, mode, onLiveUnavailable, force } = spec;
-  // Only a proof that the node is off allows to take a guest from it. Consent to old data is no such proof.
-  if (force !== undefined)
-    return failed(
-      "ForceNotAvailable",
-      `spec.force is not available in this version, and nothing was done. A guest under HA is recovered by itself once its node is proven off: kubectl quorate why ${guest} says what is missing. Another guest stays with its node until that is back`,
-    );
   if (mode === "Live" && onLiveUnavailable !== "Relocate")
     return failed(
       "LiveUnavailable",
@@ -70,7 +66,7 @@ function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdi
       `there is no ClusterNode "${target}" in this namespace; kubectl get clusternodes shows all`,
     );
   const resource = resourceOf(guest, objects);
-  if (resource !== undefined && resource.spec.state !== "Ignored") return undefined;
+  if (resource === undefined ? force !== undefined : resource.spec.state !== "Ignored") return undefined;
   const how =
     resource === undefined
       ? `Apply an HAResource "${guest}", with spec.state Stopped if the guest shall not run`
@@ -92,16 +88,20 @@ function atItsTurn(
     const why = ready === undefined ? "" : `: ${ready.message}`;
     return waits("NotUnderHAYet", `it begins when "${guest}" is under HA${why}`);
   }
-  if (record.state === "Error")
-    return failed(
-      "GuestInError",
-      `"${guest}" is in Error and is left alone; condition Error of HAResource "${guest}" says the way out. Then migrate again`,
-    );
+  if (record.state === "Error") return inError(guest);
   const isSettled = record.state === "Started" || record.state === "Stopped";
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
   if (!isSettled) return waits("GuestBusy", `"${guest}" is in state ${record.state}; it begins when that is over`);
   return waits("SourceNotReady", `it begins when the cluster is quorate and ${record.node} is online`);
+}
+
+/** No Migration moves a guest in Error. */
+export function inError(guest: string): MigrationVerdict {
+  return failed(
+    "GuestInError",
+    `"${guest}" is in Error and is left alone; condition Error of HAResource "${guest}" says the way out. Then migrate again`,
+  );
 }
 
 /** It has begun: its guest moves, starts on the target, or went another way. */
@@ -129,7 +129,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
 }
 
 /** The guest belongs to the target. The Migration has succeeded only when the guest is there as it shall be. */
-function atTarget(migration: Migration, record: GuestRecord): MigrationVerdict {
+export function atTarget(migration: Migration, record: GuestRecord): MigrationVerdict {
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const arrived = (message: string): MigrationVerdict => ({ state: "Succeeded", reason: "Arrived", message });
   switch (record.state) {
@@ -151,9 +151,10 @@ function atTarget(migration: Migration, record: GuestRecord): MigrationVerdict {
   }
 }
 
-function refusal(
+/** Why the target was refused, in words. */
+export function refusal(
   { spec: { guestName: guest, targetNodeName: target } }: Migration,
-  { refusal, because }: RefusedRequest,
+  { refusal, because }: Omit<RefusedRequest, "id">,
 ): string {
   switch (refusal) {
     case "target-not-online":
@@ -167,6 +168,7 @@ function refusal(
   }
 }
 
-function resourceOf(guest: string, { resources }: ClusterObjects): HAResource | undefined {
+/** Undefined: the guest is not under HA. */
+export function resourceOf(guest: string, { resources }: ClusterObjects): HAResource | undefined {
   return resources.find(({ metadata }) => metadata.name === guest);
 }

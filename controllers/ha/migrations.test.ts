@@ -154,7 +154,6 @@ describe("a migration that cannot be", () => {
     const world = await cluster();
     const to = (guestName: string) => ({ guestName });
     await migrate(world, "live", "n2", { mode: "Live" });
-    await migrate(world, "forced", "n2", { force: { acceptDataAgeSeconds: 60 } });
     await migrate(world, "nobody", "n2", to("web9"));
     await world.apply([
       {
@@ -174,7 +173,6 @@ describe("a migration that cannot be", () => {
       await said(world, "live"),
       /^Failed False LiveUnavailable: .* mode: Relocate, or with onLiveUnavailable/,
     );
-    assert.match(await said(world, "forced"), /^Failed False ForceNotAvailable: .* kubectl quorate why web says/);
     assert.match(await said(world, "nobody"), /^Failed False GuestNotFound: there is no Guest "web9"/);
     assert.match(await said(world, "free"), /^Failed False NotUnderHA: .* Apply an HAResource "free"/);
     assert.match(

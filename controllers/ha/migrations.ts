@@ -1,11 +1,20 @@
 /** Migrations: moves that people ask for. Each guest has one at a time, in the order of their creation. */
-import { byAge, MANAGERS, MIGRATIONS, type Migration, type MigrationStatus } from "../../crds/index.ts";
-import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
+import {
+  byAge,
+  GUESTS,
+  type Guest,
+  MANAGERS,
+  MIGRATIONS,
+  type Migration,
+  type MigrationStatus,
+} from "../../crds/index.ts";
+import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
 import { named } from "../../named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
-import { hasBegun, isPossible, type MigrationVerdict, uidOf, verdictOf } from "./migration-verdict.ts";
+import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-move.ts";
+import { failed, hasBegun, isPossible, type MigrationVerdict, uidOf, verdictOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
-import type { CrmState, GuestRequest, RefusedRequest } from "./step/index.ts";
+import type { CrmState, CrmView, GuestRequest, RefusedRequest } from "./step/index.ts";
 
 export function isEnded({ status }: Pick<Migration, "status">): boolean {
   return status?.state === "Succeeded" || status?.state === "Failed";
@@ -16,6 +25,17 @@ export function expired(objects: ClusterObjects, wallMs: number): Migration[] {
   return objects.migrations.filter(({ metadata, spec, status }) => {
     if (status?.completionTime === undefined || metadata.deletionTimestamp !== undefined) return false;
     return wallMs - Date.parse(status.completionTime) >= spec.ttlSecondsAfterFinished * 1000;
+  });
+}
+
+/** A guest is not started for a Migration that has ended, or was deleted. */
+export function spentStarts({ guests, migrations }: ClusterObjects): Write[] {
+  const open = new Set(migrations.filter((migration) => !isEnded(migration)).map(uidOf));
+  return guests.flatMap(({ metadata, status }) => {
+    if (status?.migrationUid === undefined || open.has(status.migrationUid)) return [];
+    const { uid, resourceVersion } = metadata;
+    const change = { metadata: { uid, resourceVersion }, status: { migrationUid: null } };
+    return [patch(GUESTS, metadata, change, MANAGERS.ha, "status")];
   });
 }
 
@@ -34,16 +54,47 @@ export class Migrations {
     return [...takenBack(objects, state), ...begin];
   }
 
+  /** The view for the step. A guest that is forced to a node has data only there, and their age is no obstacle. */
+  steer(facts: ForceFacts): CrmView {
+    let { view } = facts;
+    for (const [{ spec }, { recovers }] of this.#forced(facts)) {
+      const guest = named(view.guests, spec.guestName);
+      if (!recovers || guest === undefined) continue;
+      const steered = { ...guest, dataTimes: { [spec.targetNodeName]: Infinity } };
+      view = { ...view, guests: { ...view.guests, [spec.guestName]: steered } };
+    }
+    return view;
+  }
+
+  /** Guests that are not under HA, and that a Migration may take from their dead nodes now. */
+  takings(facts: ForceFacts): [Guest, Migration][] {
+    return [...this.#forced(facts)].flatMap(([migration, { takes }]) => (takes ? [[takes, migration]] : []));
+  }
+
+  #forced(facts: ForceFacts): Map<Migration, ForcedVerdict> {
+    const firsts = this.#queues(facts.objects, facts.state).flatMap(([first]) => (first?.spec.force ? [first] : []));
+    return new Map(firsts.map((migration) => [migration, forcedVerdict(migration, facts)]));
+  }
+
   /** What each open Migration says of itself, where that changed. @param refused by the step that made `state` */
-  writes(objects: ClusterObjects, state: CrmState, refused: readonly RefusedRequest[], wall: string): Write[] {
+  writes(facts: ForceFacts, refused: readonly RefusedRequest[]): Write[] {
+    const { objects, state } = facts;
+    const forced = this.#forced(facts);
     const open = objects.migrations.filter((migration) => !isEnded(migration));
     const uids = new Set(open.map(uidOf));
     for (const uid of this.#ended.keys()) if (!uids.has(uid)) this.#ended.delete(uid);
     const found = new Map<string, MigrationStatus>();
     for (const queue of this.#queues(objects, state))
       for (const migration of queue) {
-        const verdict = verdictOf(migration, queue[0] ?? migration, { objects, state, refused });
-        const status = statusOf(migration, verdict, named(state.guests, migration.spec.guestName)?.node, wall);
+        const { guestName } = migration.spec;
+        const record = named(state.guests, guestName);
+        const node =
+          record?.node ?? objects.guests.find(({ metadata }) => metadata.name === guestName)?.status?.nodeName;
+        const verdict =
+          forced.get(migration)?.recovers && record?.state === "Recovery"
+            ? barred(migration)
+            : (forced.get(migration) ?? verdictOf(migration, queue[0] ?? migration, { objects, state, refused }));
+        const status = statusOf(migration, verdict, node, rfc3339(facts.wallMs));
         found.set(uidOf(migration), status);
         if (isEnded({ status })) this.#ended.set(uidOf(migration), status);
       }
@@ -63,10 +114,27 @@ export class Migrations {
   }
 }
 
-const OWNED = ["observedGeneration", "state", "mode", "sourceNodeName", "startTime", "completionTime"] as const;
+const OWNED = [
+  "observedGeneration",
+  "state",
+  "mode",
+  "sourceNodeName",
+  "startTime",
+  "completionTime",
+  "ageOfDataSeconds",
+] as const;
+
+/** The step had only the target to choose from, and has not taken it. */
+function barred({ spec: { guestName, targetNodeName } }: Migration): MigrationVerdict {
+  return failed(
+    "TargetNotAllowed",
+    `HA may not start "${guestName}" on ${targetNodeName}; kubectl quorate why ${guestName} says why not`,
+  );
+}
 
 function mayBegin(migration: Migration, objects: ClusterObjects, state: CrmState): boolean {
-  const { guestName, targetNodeName } = migration.spec;
+  const { guestName, targetNodeName, force } = migration.spec;
+  if (force !== undefined) return false;
   const record = named(state.guests, guestName);
   if (record === undefined || record.queued !== undefined || state.disarm !== undefined) return false;
   const isSettled = record.state === "Started" || record.state === "Stopped";
@@ -90,20 +158,22 @@ function takenBack({ migrations }: ClusterObjects, { guests }: CrmState): GuestR
 /** @param node where the guest is now */
 function statusOf(
   migration: Migration,
-  { state, reason, message }: MigrationVerdict,
+  { state, reason, message, ageOfDataSeconds = migration.status?.ageOfDataSeconds }: MigrationVerdict,
   node: string | undefined,
   wall: string,
 ): MigrationStatus {
   const before = migration.status;
   const { generation } = migration.metadata;
   const startTime = before?.startTime ?? (state === "Running" ? wall : undefined);
-  const source = startTime === undefined ? node : (before?.sourceNodeName ?? node);
+  const source =
+    startTime === undefined && migration.spec.force === undefined ? node : (before?.sourceNodeName ?? node);
   const status = ({ Succeeded: "True", Failed: "False", Running: "Unknown", Pending: "Unknown" } as const)[state];
   return {
     observedGeneration: generation ?? 0,
     state,
     ...(source === undefined ? {} : { sourceNodeName: source }),
     ...(startTime === undefined ? {} : { startTime, mode: "Relocate" }),
+    ...(ageOfDataSeconds === undefined ? {} : { ageOfDataSeconds }),
     ...(isEnded({ status: { state } }) ? { completionTime: wall } : {}),
     conditions: conditionsOf([{ type: "Succeeded", status, reason, message }], before?.conditions, generation, wall),
   };

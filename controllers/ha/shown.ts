@@ -11,7 +11,7 @@ import {
 import { applyStatus, identityOf, remove, type Write } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import { awaitsAgent, firstWord, guestStatus, readyWithoutAgent, VMID_UNIQUE, withdrawal } from "./guest-status.ts";
-import { expired } from "./migrations.ts";
+import { expired, spentStarts } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { GuestSight } from "./readiness.ts";
 import { groupStatus, ruleStatus } from "./rule-status.ts";
@@ -42,9 +42,9 @@ export function shownWrites(
   ];
 }
 
-/** Removes Migrations that ended long ago. @param wallMs now */
+/** Removes what ended Migrations have left, and those that ended long ago. @param wallMs now */
 export function tidyingWrites(objects: ClusterObjects, wallMs: number): Write[] {
-  return expired(objects, wallMs).map((migration) => remove(MIGRATIONS, migration));
+  return [...spentStarts(objects), ...expired(objects, wallMs).map((migration) => remove(MIGRATIONS, migration))];
 }
 
 function ruleWrites(objects: ClusterObjects, dropped: readonly DroppedRule[], wall: string): Write[] {

@@ -44,7 +44,7 @@ spec:
     - name: foreign
       expression: >-
         {'clusternodes': ['observedGeneration', 'state', 'lastTransitionTime', 'nodeId', 'votes', 'links', 'fence'],
-        'guests': ['nodeName', 'vmid', 'adoptedFrom'],
+        'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid'],
         'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
         'migrations': ['sourceNodeName', 'observedGeneration']}

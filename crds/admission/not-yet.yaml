@@ -52,8 +52,6 @@ spec:
   validations:
     - expression: '!(object.spec.?mode.orValue('''') == ''Live'')'
       message: 'spec.mode: Live has no effect in this version: the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate'
-    - expression: '!(object.spec.?force.hasValue())'
-      message: 'spec.force has no effect in this version: the Migration fails (ForceNotAvailable)'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

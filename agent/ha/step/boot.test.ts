@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts";
 import type { BootGuest, DecidedState, LrmGuestView, LrmView, LrmWork, Outcome } from "./types.ts";
 
-interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot">> {
+interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot" | "migration">> {
   /** Of its HAResource, at a second. */
   readonly ha?: (second: number) => DecidedState;
   /** Of each start, which takes a second. */
@@ -99,6 +99,13 @@ describe("a host that has booted", () => {
   it("starts a guest once, also one that ends or fails, and none that came later or has no onBoot", () => {
     const starts = boot({ a: { endsAt: 5 }, b: { outcome: "Failed" }, c: { comesAt: 5 }, d: { onBoot: false } });
     assert.deepEqual(starts, { a: [0], b: [0] });
+  });
+
+  it("starts a guest that a forced Migration brings at once, and again only where that was refused", () => {
+    const starts = (more: Played) => boot({ a: { onBoot: false, migration: "m", comesAt: 297, ...more } }).a;
+    assert.deepEqual(starts({ endsAt: 298 }), [297]);
+    assert.deepEqual(starts({ outcome: "Failed" }), [297]);
+    assert.deepEqual(starts({ outcome: "TryAgain" }), [297, 299]);
   });
 
   it("holds up no recovery and no restart", () => {

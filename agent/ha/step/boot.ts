@@ -37,15 +37,34 @@ export function followBootOrder(world: World): readonly Change[] {
   return now < boot.since ? [] : goOn(boot, world);
 }
 
-/** Starts the guests of the present turn that are not under HA. They need no watchdog, because nobody starts them elsewhere. */
-export function startOnBoot(world: World): readonly Change[] {
+/** A forced Migration has its guest started once, whether that works or not. A start that was refused does not count. */
+export function noteServedMigrations({ view, state: { servedMigrations: before = [] } }: World): readonly Change[] {
+  const servedMigrations = (view.bound ?? []).flatMap(({ id, migration, running }) => {
+    if (migration === undefined) return [];
+    const work = named(view.work, id);
+    const isOver = work === undefined ? running === true : work.outcome === "Ok" || work.outcome === "Failed";
+    return isOver || before.includes(migration) ? [migration] : [];
+  });
+  return before.length + servedMigrations.length === 0 ? [] : [{ state: { servedMigrations } }];
+}
+
+/**
+ * Starts guests that are not under HA: those of the present turn, and those that a forced Migration has brought. They need no watchdog, because
+ * time never lets them start elsewhere.
+ */
+export function startWithoutHa(world: World): readonly Change[] {
   const { view, state } = world;
   if (!mayAct(world) || state.shutdownPlan !== undefined) return [];
-  const ids = (state.boot?.turns[0] ?? [])
+  const inTurn = (state.boot?.turns[0] ?? []).filter(
+    (id) => boundGuest(id, world)?.onBoot === true && !waitsForItsTurn(id, world),
+  );
+  const forced = (view.bound ?? []).filter(
+    ({ migration }) => migration !== undefined && !state.servedMigrations?.includes(migration),
+  );
+  const ids = [...new Set([...forced.map(({ id }) => id), ...inTurn])]
     .filter((id) => {
-      const guest = boundGuest(id, world);
       const isBusy = named(view.work, id) !== undefined || state.begun.includes(id);
-      return guest?.onBoot === true && guest.running === false && !isBusy && !waitsForItsTurn(id, world);
+      return boundGuest(id, world)?.running === false && !isBusy;
     })
     .slice(0, freeWorkers(world));
   if (ids.length === 0) return [];

@@ -12,7 +12,7 @@
  */
 
 import { named } from "../../../named.ts";
-import { followBootOrder, startOnBoot } from "./boot.ts";
+import { followBootOrder, noteServedMigrations, startWithoutHa } from "./boot.ts";
 import type { Change } from "./change.ts";
 import { beginWork, giveUpMoves } from "./commands.ts";
 import { Draft } from "./draft.ts";
@@ -58,7 +58,8 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   giveGuestsUp,
   followBootOrder,
   (world) => letGo(world) ?? beginWork(world),
-  startOnBoot,
+  noteServedMigrations,
+  startWithoutHa,
   shutDown,
   reportMode,
 ];

@@ -42,6 +42,8 @@ export interface BootGuest {
   readonly delay: Milliseconds;
   /** It starts with its host, and has no HAResource. */
   readonly onBoot: boolean;
+  /** It has no HAResource, and the forced Migration with this uid wants it started. */
+  readonly migration?: string;
   readonly running: LrmGuestView["running"];
 }
 
@@ -148,6 +150,8 @@ export interface LrmState {
   readonly boot?: BootOrder;
   /** Guests that were tried in this round. */
   readonly begun: readonly string[];
+  /** Forced Migrations whose guests have had their one start. */
+  readonly servedMigrations?: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;
   /** When the plan was made, and when the CRM could last do its part in it. */
   readonly shutdownSince?: Milliseconds;

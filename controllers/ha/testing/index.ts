@@ -165,6 +165,8 @@ export class CrmWorld {
   obeys = true;
   /** These guests are what the stream of guests shows, and goes on to show until all is listed anew. */
   staleGuests: ClusterObjects["guests"] | undefined;
+  /** The stream of Leases shows this one in place of its present state. */
+  staleLease: ClusterObjects["leases"][number] | undefined;
   /** Of rounds, without conflicts. */
   readonly failures: string[] = [];
   crm: ClusterCrm;
@@ -328,7 +330,7 @@ export class CrmWorld {
   async refresh(): Promise<void> {
     const list = async <T extends KubeObject>(type: ResourceType<T>) =>
       (await this.client.list(type, { namespace: this.namespace })).items;
-    const [clusters, nodes, guests, resources, groups, rules, jobs, migrations, leases] = await Promise.all([
+    const [clusters, nodes, guests, resources, groups, rules, jobs, migrations, stored] = await Promise.all([
       list(CLUSTERS),
       list(CLUSTER_NODES),
       list(GUESTS),
@@ -339,6 +341,8 @@ export class CrmWorld {
       list(MIGRATIONS),
       list(LEASES),
     ]);
+    const { staleLease } = this;
+    const leases = stored.map((each) => (each.metadata.name === staleLease?.metadata.name ? staleLease : each));
     const cluster = clusters[0];
     this.#objects =
       cluster === undefined

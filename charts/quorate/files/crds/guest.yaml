@@ -464,6 +464,12 @@ spec:
                   description: >-
                     The node that owns the guest: only its agent starts it. Written by the controllers, when they place the guest and when they move it.
                     Absent while it has no node; the condition Ready says why.
+                migrationUid:
+                  type: string
+                  maxLength: 64
+                  description: >-
+                    The forced Migration that gave this guest, which is not under HA, to its node. The agent there starts it once. Written by the
+                    controllers, and removed when that Migration ends.
                 vmid:
                   type: integer
                   format: int32

@@ -1,0 +1,148 @@
+/** Migrations with `spec.force`, with the shipped CRM on an API server in memory. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import {
+  CLUSTER_NODES,
+  findCondition,
+  GUESTS,
+  GUESTS_ANNOTATION,
+  HA_RESOURCES,
+  HOST_OFF_ANNOTATION,
+  MIGRATIONS,
+  nodeLeaseName,
+} from "../../crds/index.ts";
+import { LEASES, leaseTerm, releaseLease, takeLease } from "../../kube/index.ts";
+import { CrmWorld, memoryServer } from "./testing/index.ts";
+
+const namespace = "forced";
+const ALL = ["n1", "n2", "n3"];
+
+/** web runs on n1, and n3 has a copy that is an hour old. @param ha the spec of its HAResource, if it has one */
+async function cluster(ha?: object) {
+  const world = new CrmWorld({ server: memoryServer(), namespace, nodes: ALL });
+  await world.start();
+  await world.guest("web", "n1", ha);
+  if (ha === undefined) await world.client.delete(HA_RESOURCES, { namespace, name: "web" });
+  await world.copy("web", "n3", 3_600_000);
+  await world.sees("web", "n1", "Running");
+  world.annotations.set("n1", { [GUESTS_ANNOTATION]: '{"web":""}' });
+  const lease = () => world.get(LEASES, nodeLeaseName("n1"));
+  /** The reason of the Migration and the node of the guest, some time later. */
+  const seen = async (seconds = 5) => {
+    await world.pass(seconds);
+    assert.deepEqual(world.failures, []);
+    const { reason } = findCondition(await world.get(MIGRATIONS, "m"), "Succeeded") ?? {};
+    return `${reason} ${(await world.get(GUESTS, "web")).status?.nodeName}`;
+  };
+  return {
+    world,
+    lease,
+    seen,
+    lose: async () => {
+      world.membership(ALL);
+      await world.pass(5);
+      world.membership(["n2", "n3"]);
+      await world.pass(45);
+    },
+    force: async (targetNodeName = "n3", acceptDataAgeSeconds = 3_600) => {
+      await world.client.delete(MIGRATIONS, { namespace, name: "m" });
+      const spec = { guestName: "web", targetNodeName, force: { acceptDataAgeSeconds } };
+      await world.apply([{ kind: "Migration", metadata: { name: "m" }, spec }]);
+      return seen();
+    },
+    confirmOff: async () => {
+      const metadata = { annotations: { [HOST_OFF_ANNOTATION]: leaseTerm(await lease()) } };
+      await world.client.mergePatch(CLUSTER_NODES, { namespace, name: "n1" }, { metadata }, { fieldManager: "user" });
+      await world.pass(15);
+    },
+  };
+}
+
+describe("a forced Migration of a guest without HA", () => {
+  it("waits for the word that the host is off, has the guest started, and shows the age", async () => {
+    const { world, lose, force, confirmOff, seen } = await cluster();
+    await lose();
+    assert.equal(await force(), "SourceNotProvenOff n1");
+    await confirmOff();
+    world.newLeader();
+    assert.equal(await seen(), "Starting n3");
+    const startsFor = async () => (await world.get(GUESTS, "web")).status?.migrationUid;
+    assert.equal(await startsFor(), (await world.get(MIGRATIONS, "m")).metadata.uid);
+    await world.sees("web", "n3", "Running");
+    assert.equal(await seen(), "Arrived n3");
+    const { status } = await world.get(MIGRATIONS, "m");
+    assert.deepEqual([status?.sourceNodeName, status?.ageOfDataSeconds, await startsFor()], ["n1", 3_600, undefined]);
+  });
+
+  it("does not trust a fence by time", async () => {
+    const { world, lose, force, confirmOff, seen } = await cluster();
+    await world.guest("db", "n1");
+    await lose();
+    assert.equal((await world.get(CLUSTER_NODES, "n1")).status?.fence?.lastFence?.by, "Watchdog");
+    assert.equal(await force(), "SourceNotProvenOff n1");
+    await confirmOff();
+    assert.equal(await seen(), "Starting n3");
+    assert.equal(await seen(300), "StartFailed n3");
+  });
+
+  it("trusts neither a Lease that was given back, nor a word from before the host returned", async () => {
+    const { world, lose, force, confirmOff, lease, seen } = await cluster();
+    world.annotations.clear();
+    await lose();
+    await confirmOff();
+    await lose();
+    await releaseLease(world.client, await lease());
+    await force();
+    assert.equal(await seen(20), "SourceNotProvenOff n1");
+  });
+
+  it("takes nothing from a host that is back, though the stream of Leases does not show that yet", async () => {
+    const { world, lose, force, confirmOff, lease } = await cluster();
+    await lose();
+    await confirmOff();
+    const old = await lease();
+    await takeLease(world.client, old, { holder: "n1/next", durationSeconds: 10 });
+    world.staleLease = old;
+    assert.equal(await force(), "Accepted n1");
+  });
+
+  it("fails for a node that is there, and for a copy that is missing, too old, or from the future", async () => {
+    const { world, lose, force, confirmOff } = await cluster();
+    await world.pass(10);
+    assert.equal(await force(), "SourceOnline n1");
+    await lose();
+    await confirmOff();
+    assert.equal(await force("n2"), "NoCopy n1");
+    assert.equal(await force("n3", 3_599), "DataTooOld n1");
+    await world.copy("web", "n2", -86_400_000);
+    assert.equal(await force("n2"), "DataTooOld n1");
+    assert.equal(await force("n2", 315_360_000), "Starting n2");
+  });
+});
+
+describe("a forced Migration of a guest under HA", () => {
+  it("is the consent, and chooses the node", async () => {
+    const { world, lose, force } = await cluster({ maxDataAgeSeconds: 60 });
+    await world.copy("web", "n2", 600_000);
+    await lose();
+    assert.equal(await force("n3", 900), "DataTooOld n1");
+    assert.equal(await force(), "Arrived n3");
+  });
+
+  it("is no proof for a guest that no watchdog guarded", async () => {
+    const { world, lose, force, confirmOff, seen } = await cluster({ maxDataAgeSeconds: 60 });
+    world.obeys = false;
+    await lose();
+    assert.equal(await force(), "SourceNotProvenOff n1");
+    await confirmOff();
+    assert.equal(await seen(), "Starting n3");
+  });
+
+  it("breaks no rule", async () => {
+    const { world, lose, force } = await cluster({ groupName: "two" });
+    const spec = { nodes: [{ name: "n1" }, { name: "n2" }], enforcement: "Required" };
+    await world.apply([{ kind: "HAGroup", metadata: { name: "two" }, spec }]);
+    await lose();
+    assert.equal(await force(), "TargetNotAllowed n1");
+  });
+});

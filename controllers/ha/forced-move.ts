@@ -1,0 +1,155 @@
+/**
+ * Migrations with `spec.force`: a guest of a dead node goes on from the copy on the target. Consent to old data is no proof that the node is off.
+ * A guest under HA is recovered as ever, and the Migration only says where. Any other guest needs the word of a person or of a fence device. Pure.
+ */
+import { dataTimesOf, type Guest, type Migration, UNKNOWN_TIME } from "../../crds/index.ts";
+import { leaseEpoch } from "../../kube/index.ts";
+import { named } from "../../named.ts";
+import {
+  atTarget,
+  failed,
+  inError,
+  type MigrationVerdict,
+  objection,
+  refusal,
+  resourceOf,
+  runs,
+  uidOf,
+  waits,
+} from "./migration-verdict.ts";
+import { type ClusterObjects, leaseOf } from "./objects.ts";
+import { takesGuests } from "./readiness.ts";
+import { guestsIn } from "./running.ts";
+import type { CrmState, CrmView } from "./step/index.ts";
+
+export interface ForceFacts {
+  readonly objects: ClusterObjects;
+  readonly state: CrmState;
+  readonly view: CrmView;
+  readonly wallMs: number;
+  /** The leader has listened long enough to call an agent silent. */
+  readonly settled: boolean;
+}
+
+export interface ForcedVerdict extends MigrationVerdict {
+  /** HA may recover the guest on the target, and nowhere else. */
+  readonly recovers?: true;
+  /** This guest, which is not under HA, may be bound to the target now. */
+  readonly takes?: Guest;
+}
+
+/** The highest `acceptDataAgeSeconds`. It accepts a copy of unknown age, too. */
+const ANY_AGE_SECONDS = 315_360_000;
+/** No agent answers for a guest that is not under HA. So its start has failed when it does not run after this time. */
+const START_MS = 300_000;
+
+/** How far a forced Migration is, and what it allows now. Only for the first open Migration of a guest. */
+export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVerdict {
+  const { objects, state, view, settled } = facts;
+  const { guestName: name, targetNodeName: target } = migration.spec;
+  const guest = objects.guests.find(({ metadata }) => metadata.name === name);
+  const record = named(state.guests, name);
+  const source = record?.node ?? guest?.status?.nodeName;
+  const impossible = objection(migration, objects);
+  if (impossible !== undefined) return impossible;
+  if (guest === undefined || source === undefined)
+    return failed("GuestNotBound", `"${name}" has no node to be taken from; its condition Ready says why`);
+  if (source === target) return arrival(migration, guest, facts);
+  // Without a record, the node is from a cache, which may not show the move yet.
+  const isBack = record !== undefined && migration.status?.state === "Running";
+  if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
+    return failed("MoveFailed", `"${name}" went to ${source} meanwhile; kubectl quorate why ${name} says more`);
+  if (!settled || !view.quorate || state.storeWentBack !== undefined)
+    return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
+  if (named(view.nodes, source)?.member === true)
+    return failed(
+      "SourceOnline",
+      `${source} is a member of the cluster, so no data need be lost; migrate without force`,
+    );
+  if (!takesGuests(view, target))
+    return failed("TargetNotOnline", refusal(migration, { refusal: "target-not-online" }));
+  const age = ageOfCopy(migration, guest, facts);
+  if (age === undefined)
+    return failed(
+      "NoCopy",
+      `${target} has no copy of all volumes of "${name}"; kubectl get replicationjobs shows where copies are`,
+    );
+  return { ...(tooOld(migration, age) ?? withConsent(migration, guest, source, facts)), ageOfDataSeconds: age };
+}
+
+/** In seconds, when the Migration was made: that is the age which the person saw. Undefined: the target lacks data. */
+function ageOfCopy({ metadata, spec }: Migration, guest: Guest, { objects, wallMs }: ForceFacts): number | undefined {
+  const jobs = objects.jobs.filter((job) => job.spec.guestName === spec.guestName);
+  const time = dataTimesOf(guest, objects.cluster, jobs, wallMs)(spec.targetNodeName) ?? 0;
+  if (time === 0) return undefined;
+  if (time === UNKNOWN_TIME) return ANY_AGE_SECONDS;
+  return Math.max(0, Math.ceil((Date.parse(metadata.creationTimestamp ?? "") - time) / 1000));
+}
+
+function tooOld({ spec }: Migration, age: number): MigrationVerdict | undefined {
+  const accepted = spec.force?.acceptDataAgeSeconds ?? 0;
+  if (age <= accepted) return undefined;
+  const is = age === ANY_AGE_SECONDS ? "was stamped by a clock that was ahead, so it counts as" : "is";
+  return failed(
+    "DataTooOld",
+    `the copy on ${spec.targetNodeName} ${is} ${age}s old, and you accepted ${accepted}s; accept more in a new Migration, or bring the node back`,
+  );
+}
+
+function withConsent({ metadata, status }: Migration, guest: Guest, source: string, facts: ForceFacts): ForcedVerdict {
+  const { objects, state } = facts;
+  const { name } = guest.metadata;
+  const resource = resourceOf(name, objects);
+  if (named(state.guests, name)?.state === "Error") return inError(name);
+  if (resource?.spec.state === "Disabled")
+    return failed(
+      "GuestDisabled",
+      `HA recovers no Disabled guest; set HAResource "${name}" to Started or Stopped, and migrate again`,
+    );
+  if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
+  const accepted = waits(
+    "Accepted",
+    `the age of the copy is accepted, and "${name}" is taken from ${source} once that is off`,
+  );
+  // Source and age can't be found once the guest has moved. So they are on record first.
+  if (status?.ageOfDataSeconds === undefined) return accepted;
+  const unproven = waits(
+    "SourceNotProvenOff",
+    `"${name}" may still run on ${source}. Make sure that the host is off, then: kubectl quorate confirm-off ${source} -n ${metadata.namespace}`,
+  );
+  if (resource !== undefined) return { ...unproven, recovers: true };
+  return isConfirmedOff(source, name, facts) ? { ...accepted, takes: guest } : unproven;
+}
+
+/**
+ * A person or a device has said that the host is off, and it has not held its Lease since, so it has started nothing. A fence by time does not
+ * count: the watchdog may have been closed. Nor does a Lease that was given back: guests that are not under HA run on.
+ */
+function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFacts): boolean {
+  const seen = named(view.nodes, node);
+  const lease = leaseOf(node, objects.leases);
+  if (seen === undefined || lease === undefined || seen.lease === "agent" || seen.spokeAt !== undefined) return false;
+  if (seen.fence.confirmedOff === true) return true;
+  // The fence that follows such a word raises the epoch, which ends the word. Then its record counts.
+  const { by, proof } = objects.nodes.find(({ metadata }) => metadata.name === node)?.status?.fence?.lastFence ?? {};
+  const isWord = by !== "Watchdog" && by !== "Released";
+  return isWord && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
+}
+
+function arrival(migration: Migration, { status }: Guest, { state, wallMs }: ForceFacts): MigrationVerdict {
+  const { guestName: name, targetNodeName: target } = migration.spec;
+  const record = named(state.guests, name);
+  if (record !== undefined) return atTarget(migration, record);
+  const isRunning = status?.state === "Running" && status.lastNodeName === target;
+  if (isRunning || status?.migrationUid !== uidOf(migration))
+    return { state: "Succeeded", reason: "Arrived", message: `"${name}" ${isRunning ? "runs" : "is"} on ${target}` };
+  if (wallMs - Date.parse(migration.status?.startTime ?? "") > START_MS)
+    return failed(
+      "StartFailed",
+      `"${name}" belongs to ${target} now, and did not start; kubectl describe guest ${name} says why. Put it under HA to start or move it`,
+    );
+  return runs(
+    "Starting",
+    `"${name}" belongs to ${target} now and starts there; kubectl describe guest ${name} shows how that goes`,
+  );
+}

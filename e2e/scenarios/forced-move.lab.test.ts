@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { systemClock } from "../../clock.ts";
+import { Installed } from "../installed/index.ts";
+import { type Lab, waitFor } from "../lab/index.ts";
+import { sceneOf, unlessLong } from "./scene.ts";
+
+const skip = unlessLong("controllers/ha/forced-move.test.ts has the decisions");
+const JOB = "web1.n2";
+
+async function install(lab: Lab): Promise<Installed> {
+  const installed = await Installed.install(lab);
+  await installed.applyExamples((object) => {
+    if (object.kind === "ReplicationJob")
+      return object.metadata.name === JOB ? { ...object, spec: { ...object.spec, schedule: "yearly" } } : undefined;
+    return object.kind === "Guest" ? { ...object, spec: { ...object.spec, onBoot: true } } : object;
+  });
+  await installed.untilRunning("web1", 300_000, "n1");
+  // HA has only started it. It runs on.
+  await installed.kubectl(["delete", "haresource", "web1"]);
+  return installed;
+}
+
+describe("a guest without HA whose host dies", { skip }, () => {
+  const scene = sceneOf("forced-move", install);
+
+  it("goes on from its copy by hand; its host returns, does not start it, and keeps the old disk", async (t) => {
+    const { lab, installed, watch } = scene();
+    const [home, target] = [lab.host("n1"), lab.host("n2")];
+    const force = (age: string) => installed.plugin("migrate", "web1", "n2", "--accept-data-age", age, "--watch");
+    await installed.inGuest(home, "web1", "echo copied >/data/note; sync", 180_000);
+    await installed.replicate(JOB);
+    await installed.inGuest(home, "web1", "echo later >/data/note; sync");
+    await home.powerOff();
+    // Longer than any fence by time takes.
+    await systemClock.sleep(40_000);
+    await assert.rejects(force("10s"), /DataTooOld/);
+
+    const moved = force("1h");
+    const waits = async () => (await installed.kubectl(["get", "migrations"])).includes("SourceNotProvenOff");
+    await waitFor(waits, 60_000, "the Migration to wait for a person");
+    await installed.plugin("confirm-off", "n1", "--yes");
+    t.diagnostic(await moved);
+    assert.match(await moved, /web1 is on n2 after .*; its data were \w+ old/);
+    assert.match(await installed.inGuest(target, "web1", "cat /data/note", 180_000), /copied/);
+
+    await installed.patch("replicationjob", JOB, { schedule: "*/1" });
+    await home.powerOn();
+    const copiedBack = async () => {
+      const { status } = await installed.job(JOB);
+      return status?.copies?.some(({ nodeName }) => nodeName === "n1") === true && status;
+    };
+    assert.equal((await waitFor(copiedBack, 300_000, "the job to copy to n1")).lastRun?.full, false);
+    await installed.untilRecoveryPoints("n1", 1);
+    await installed.untilRunning("web1", 10_000, "n2");
+    assert.equal(watch.most, 1);
+  });
+});
