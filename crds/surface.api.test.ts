@@ -70,7 +70,7 @@ describe("what a user of kubectl sees", { skip }, () => {
       "NAME | READY | STATE | NODE | SINCE | AGE",
       "haresource.quorate.dev/web1 | True | Migrate | n1 | 10m | *",
       "NAME | READY | FROM | TO | SYNCED | STATE | RATE | ETA | AGE",
-      "replicationjob.quorate.dev/web1.n2 | True | n1 | n2 | 41s | Idle | *",
+      "replicationjob.quorate.dev/web1.n2 | True | n1 | n2 | 41s | Running | 5000000 | 90 | *",
     ]) {
       assert.equal(
         rows.some((row) => matches(row, expected)),
@@ -149,7 +149,8 @@ async function writeStatus(controlPlane: ControlPlane): Promise<void> {
         targetNodeName: "n2",
         lastSyncTime: ago(40.6),
         nextSyncTime: "2026-11-21T00:15:00Z",
-        state: "Idle",
+        state: "Running",
+        progress: { bytesPerSecond: 5_000_000, etaSeconds: 90 },
       },
     ],
   ];
