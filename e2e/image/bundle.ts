@@ -11,7 +11,10 @@ const ONLY_IN_CHECKOUT = "e2e";
  * Bundles main.ts into `folder` as ES modules, one chunk a part, so that the keeper still loads little, with koffi and its
  * prebuilt library beside it. The result depends on the sources alone.
  */
-export async function bundleProgram(folder: string, entryPoints: Record<string, string> = { quorate: join(repository, "main.ts") }): Promise<void> {
+export async function bundleProgram(
+  folder: string,
+  entryPoints: Record<string, string> = { quorate: join(repository, "main.ts") },
+): Promise<void> {
   await build({
     entryPoints,
     outdir: join(folder, "lib"),

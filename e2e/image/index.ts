@@ -163,4 +163,5 @@ function shortHash(...parts: (string | Buffer)[]): string {
   for (const part of parts) hash.update(String(part.length)).update(":").update(part);
   return hash.digest("hex").slice(0, 16);
 }
+
 export { bundleProgram } from "./bundle.ts";
