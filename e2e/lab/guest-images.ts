@@ -47,7 +47,7 @@ export async function ensureGuestImages(progress: Progress): Promise<string> {
   const recipe = createHash("sha256")
     .update(JSON.stringify([KERNEL, MODULES, ROOT_BYTES]))
     .update(witness);
-  for (const file of [...globSync("**", { cwd: SOURCES }), import.meta.filename].sort()) {
+  for (const file of globSync("**", { cwd: SOURCES }).sort()) {
     const path = join(SOURCES, file);
     if (/init$|rc|inittab/.test(file)) recipe.update(file).update(readFileSync(path));
   }
