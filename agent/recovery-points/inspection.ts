@@ -1,5 +1,7 @@
 /** A person looks at a copy through a branch of it, so that nobody has to touch the copy. */
+
 import { INSPECT_ANNOTATION, type ReplicationJob } from "../../crds/index.ts";
+import { newestCompleteSet } from "../replication/index.ts";
 import { jobVmid } from "../storage/index.ts";
 import type { KeepingStorage } from "./point.ts";
 
@@ -21,12 +23,16 @@ export function inspections(jobs: readonly ReplicationJob[], node: string, wallM
   });
 }
 
-/** Makes the branches that are still missing for it. */
+/** Makes the branches that are still missing for it. All in this storage are of one run. */
 export async function showCopies(storage: KeepingStorage, { vmid, keptAt }: Inspection): Promise<void> {
   const shown = (await storage.branches.list()).filter(
     (branch) => branch.volume.vmid === vmid && branch.keptAt === keptAt,
   );
-  for (const { id, replicaOf } of await storage.list())
-    if (id.vmid === vmid && replicaOf !== undefined && !shown.some(({ volume }) => volume.volume === id.volume))
-      await storage.branches.show(id, keptAt);
+  const ids = (await storage.list()).flatMap(({ id, replicaOf }) =>
+    id.vmid === vmid && replicaOf !== undefined ? [id] : [],
+  );
+  const set = newestCompleteSet(await storage.inspect(ids));
+  if (set === undefined) return;
+  for (const id of ids)
+    if (!shown.some(({ volume }) => volume.volume === id.volume)) await storage.branches.show(id, set.name, keptAt);
 }

@@ -25,6 +25,7 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
     const hasVolume = guest?.spec.volumes?.some((each) => each.name === volume && each.storageName === storage.name);
     if (guest === undefined || guest.metadata.uid !== uid || hasVolume !== true)
       throw refused(`Guest "${name}" has no volume "${volume}" on storage "${storage.name}" any more`);
+    await storage.replication?.finishBranch(branch.volume);
     const [state] = await storage.inspect([branch.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
       throw refused(

@@ -89,6 +89,8 @@ test(
 
     const forcedOn = (setAsideOnNodeName: string) => runWith({ setAsideOnNodeName });
     failed(await forcedOn("n3"), "NoCommonBase");
+    failed(await runWith({ setAsideOnNodeName: "n2" }, { volumes: [root, volumeRef("lost", vmid)] }), "DataMissing");
+    assert.deepEqual(await snapshots(lab.n2, root), [name], "nothing is set aside for a run that is refused");
     assert.match(succeeded(await forcedOn("n2")).log.join(), /NoCommonBase; what n2 had is kept/);
     assert.equal(succeeded(await forcedOn("n2")).volumes[0]?.kind, "incremental");
     assert.deepEqual(
@@ -100,15 +102,19 @@ test(
 );
 
 test("a first copy takes the snapshots that there are along, or is refused, by the job's setting", anyZfs, async () => {
-  for (const name of ["0", "mine"]) await lab.n1.machine.zfs("snapshot", `${dataset()}@${name}`);
+  for (const name of ["0", "my own"]) await lab.n1.machine.zfs("snapshot", `${dataset()}@${name}`);
   failed(await runWith({ existingSnapshots: "Refuse" }), "ExistingSnapshots");
   succeeded(await runWith({ existingSnapshots: "Send" }));
   await lab.n1.machine.zfs("snapshot", `${dataset()}@later`);
   const { snapshot } = succeeded(await runWith({ existingSnapshots: "Send" }));
+  assert.deepEqual(
+    (await lab.n1.storage.inspect([root]))[0]?.versions.map(({ holds }) => holds),
+    [0, 0, 0, 1],
+  );
   const [copy] = await lab.n2.storage.inspect([root]);
   assert.deepEqual(
     copy?.versions.map(({ name, holds }) => `${name} ${holds}`),
-    ["0 0", "mine 0", `${snapshot} 1`],
+    ["0 0", "my own 0", `${snapshot} 1`],
   );
 });
 

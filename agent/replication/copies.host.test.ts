@@ -1,12 +1,24 @@
 import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
 import { after, before, beforeEach, describe, test } from "node:test";
+import { systemClock } from "../../clock.ts";
 import { QuorateError } from "../../errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
-import { anyStorage, anyZfs, zfsFiles } from "../storage/testing/under-test.ts";
+import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
 import type { ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
-import { checksum, keptOn, scribble, shell, snapshots, succeeded, TestNodes, volumeRef } from "./testing/index.ts";
+import {
+  checksum,
+  failed,
+  keptOn,
+  scribble,
+  shell,
+  snapshots,
+  succeeded,
+  TestNodes,
+  volumeRef,
+} from "./testing/index.ts";
 
 const { skip } = anyStorage;
 const MIB = 1024 * 1024;
@@ -101,6 +113,41 @@ for (const [slow, fast] of [
       assert.deepEqual(kindOf(await run(numberOf[fast], slow, fast)), ["incremental"]);
     },
   );
+
+test("three jobs at once, late and broken at random: any two copies keep a common base, and few snapshots stay", {
+  skip: skip || (underTest.name !== "btrfs" && "needs many fast runs: make test-long plays it on btrfs"),
+}, async () => {
+  const targets = ["n2", "n3", "n4"];
+  const jobs = targets.map((_, number) => `${vmid}-${number}`);
+  for (const [number, to] of targets.entries()) await run(number, "n1", to);
+  const mishap = async () => {
+    await systemClock.sleep(randomInt(300));
+    if (randomInt(8) === 0) throw new QuorateError("ConnectionLost", "cut");
+  };
+  const someRuns = async (target: string, number: number) => {
+    const parts = lab.parts(lab.node("n1"), lab.node(target));
+    const receive = parts.target.receive.bind(parts.target);
+    parts.target.receive = (stream) => mishap().then(() => receive(stream).finally(mishap));
+    for (let left = randomInt(4); left > 0; left--) {
+      const result = await replicate(
+        { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes, jobs },
+        parts,
+      );
+      if (result.outcome === "Failed") failed(result, "ConnectionLost");
+    }
+  };
+  for (let round = 0; round < 25; round++) {
+    await Promise.all(targets.map(someRuns));
+    const all = await Promise.all(nodes.map((name) => snapshots(lab.node(name), root)));
+    for (const one of all)
+      assert.ok(
+        all.every((other) => other.some((name) => one.includes(name))),
+        all.join("\n"),
+      );
+  }
+  for (const number of [0, 1, 2, 0, 1, 2]) await run(number, "n1", targets[number] ?? "");
+  for (const name of nodes) assert.ok((await snapshots(lab.node(name), root)).length <= 4);
+});
 
 describe("the guest is recovered on n2 after n1 died", { skip }, () => {
   for (const [last, runs] of Object.entries({

@@ -110,7 +110,8 @@ class World {
       ({ order, newestOn }) => order <= (base?.order ?? -1) && newestOn?.includes(target.name),
     );
     mark(source, target.name, made.id);
-    for (const one of [...had, ...sent.slice(0, 1)]) mark(source, target.name, one.id, true);
+    for (const one of [...had.slice(0, 1), ...had.slice(-1), ...sent.slice(0, 1)])
+      mark(source, target.name, one.id, true);
     for (const one of sent) {
       if (base === undefined) assert.ok(!target.exists);
       else assert.equal(target.versions.at(-1)?.id, base.id, "ZFS: does not match incremental source");

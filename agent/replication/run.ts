@@ -11,7 +11,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { type ConflictReason, planVolume, type Retention, type VolumePlan } from "./planner.ts";
+import { type ConflictReason, newestCompleteSet, planVolume, type Retention, type VolumePlan } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SourceTurns } from "./source-turns.ts";
@@ -100,7 +100,7 @@ class Run {
         for (const volume of volumes) await volume.prepare();
         name = await this.#snapshot(volumes);
         const now = await this.#inspect();
-        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name);
+        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, newestCompleteSet(before)?.name);
       });
       for (const volume of volumes) sent.push(await volume.send());
     } finally {
@@ -130,11 +130,19 @@ class Run {
     const there = await this.#parts.target.describe(volumes);
     if (settings?.setAsideOnNodeName !== target) return there;
     const here = await this.#inspect();
+    const reasons = there.map((copy, i) => {
+      const plan = here[i] && planVolume(here[i], copy);
+      return plan?.kind === "conflict" && IN_THE_WAY.includes(plan.reason) ? plan.reason : undefined;
+    });
+    // The target must not lose its copy to a run that is refused for another reason.
+    this.#plan(
+      here,
+      there.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
+    );
     for (const [i, ref] of volumes.entries()) {
-      const plan = here[i] && there[i] && planVolume(here[i], there[i]);
-      if (plan?.kind !== "conflict" || !IN_THE_WAY.includes(plan.reason)) continue;
+      if (reasons[i] === undefined) continue;
       const kept = await this.#parts.target.setAside(job, ref);
-      this.#log.add(`${ref.volume}: ${plan.reason}; what ${target} had is kept there as ${kept}`);
+      this.#log.add(`${ref.volume}: ${reasons[i]}; what ${target} had is kept there as ${kept}`);
     }
     return this.#parts.target.describe(volumes);
   }
@@ -155,11 +163,6 @@ class Run {
     const [first] = conflicts;
     if (first !== undefined)
       throw new QuorateError(first.reason, `to ${target}: ${conflicts.map(({ message }) => message).join("\n")}`);
-    for (const { ref, plan } of planned) {
-      this.#log.add(
-        `${ref.volume}: ${plan.kind === "full" ? "the whole volume" : `what came after ${plan.base.name}`} goes to ${target}`,
-      );
-    }
     return planned;
   }
 

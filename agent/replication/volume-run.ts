@@ -83,6 +83,7 @@ export class VolumeRun {
     const { request, retention, others, turns } = this.#context;
     const { source, target } = this.#planned;
     const base = this.#base;
+    this.#say(`${base === undefined ? "the whole volume" : `what came after ${base.name}`} goes to ${request.target}`);
     const isHeld = base?.job === request.job && base.holds > 0;
     if (base !== undefined && !base.isCursor && !isHeld) await this.#guarantee.restsOn(base.name);
     const left = turns.unused(leftovers(request.job, source, target, retention, others));
@@ -91,27 +92,31 @@ export class VolumeRun {
     await this.storage.discard(this.ref, request.job, left);
   }
 
-  /** Call this when the run has made a version with this name. @param now the source as it is */
-  async made(now: VolumeState | undefined, name: string): Promise<void> {
+  /** Call this when the run has made a version with this name. @param now the source as it is @param whole see `Guarantee.begins` */
+  async made(now: VolumeState | undefined, name: string, whole: string | undefined): Promise<void> {
     const newest = now?.versions.find((version) => version.name === name);
     if (now === undefined || newest === undefined)
       throw new QuorateError("SnapshotGone", `${volumeName(this.ref)}@${name} was removed before it was sent`);
     const steps = stepsOf(this.plan, newest, now, this.#planned.target);
     this.#made = { newest, now, steps };
     await this.#guarantee.restsOn(name);
-    await this.#guarantee.begins(now, this.#base, steps);
+    await this.#guarantee.begins(now, this.#base, steps, whole);
   }
 
   /** Brings the target to that version. */
   async send(): Promise<Sent> {
-    const { parts, clock } = this.#context;
+    const { request, parts, clock } = this.#context;
     const { newest, now, steps } = this.#begun();
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
     for (const step of steps) {
       const marks = step.to === newest ? this.#guarantee.marksFor(now, newest) : undefined;
       const stream = (how: Step) => this.#stream(how, marks, meter);
+      // The tool that made it must not remove it while it is the only common one.
+      if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
       bytes += await (step === steps[0] ? this.#sendFirst(step, stream) : stream(step));
+      const before = steps[steps.indexOf(step) - 1];
+      if (before?.isForeign) await this.storage.release(this.ref, request.job, [before.to.name]);
     }
     const { kind, via } = this.plan;
     this.#say(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
@@ -157,7 +162,11 @@ export class VolumeRun {
     if (plan.beyond === "Branch") await this.#branchOff(plan.base);
     if (plan.beyond !== "RollBack") return;
     this.#say(`taking the target back to ${plan.base.name} after a broken run`);
-    await parts.target.rollBack(request.job, this.ref, plan.base);
+    await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
+      // Somebody holds what is to go, or looks at it.
+      if (classify(error).reason !== "Locked") throw error;
+      return this.#branchOff(plan.base);
+    });
   }
 
   async #branchOff(base: Version): Promise<void> {

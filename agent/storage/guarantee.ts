@@ -119,15 +119,25 @@ export class Guarantee {
   /**
    * The run has made its version. From now on the target may get it at any time, and the answer may get lost. So it is marked at once: a run of
    * another job that begins meanwhile then takes it along. Marks of failed runs on versions after the base end here, as those never arrived.
+   * @param whole the name of the newest version that the target has of all volumes. Runs that fail at a later volume bring this one further
    */
-  async begins({ versions }: VolumeState, base: Version | undefined, steps: readonly Step[]): Promise<void> {
+  async begins(
+    { versions }: VolumeState,
+    base: Version | undefined,
+    steps: readonly Step[],
+    whole: string | undefined,
+  ): Promise<void> {
     const { storage, volume, target: node } = this.#run;
     const had = versions.filter(
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
     // The first stream stays possible, so that it can be resumed.
-    const mayHave = [...had, ...own.slice(0, 1), ...own.slice(-1)];
+    const mayHave = [
+      ...had.filter(({ name }, i) => i === 0 || i === had.length - 1 || name === whole),
+      ...own.slice(0, 1),
+      ...own.slice(-1),
+    ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
 

@@ -96,11 +96,12 @@ export class BtrfsKept implements KeptBranches {
     await replaceDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, source);
   }
 
-  async show(id: VolumeId, wallMs: number): Promise<void> {
+  async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
     const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
     // As a change, so that no run removes the version meanwhile.
     await volume.change(async (record) => {
-      await this.make(volume, record, record.versions.at(-1), wallMs, "Inspected");
+      const versions = record.versions.filter(({ name }) => name === version);
+      await this.make(volume, { ...record, versions }, versions[0], wallMs, "Inspected");
       return record;
     });
   }

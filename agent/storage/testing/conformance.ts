@@ -307,7 +307,7 @@ function branches(on: () => StoragesUnderTest): void {
     const { root, path } = await made(back, 134);
     const from = await snapshot(there, root, 1);
     await carry(back, root, { to: from });
-    await kept().show(root, KEPT_AT);
+    await kept().show(root, from.name, KEPT_AT);
     const [{ name, cause } = assert.fail("none")] = await keptOf(134);
     const open = await kept().open(name);
     await scribble(host, path, "other");

@@ -8,7 +8,7 @@ import {
   type OpenBranch,
   parseBranchName,
 } from "../kept-branches.ts";
-import { checkedUid, makerOf, snapshotName, type VolumeId } from "../names.ts";
+import { checkedMaker, checkedUid, makerOf, snapshotName, type VolumeId } from "../names.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import {
   asOptions,
@@ -83,18 +83,20 @@ export class ZfsKept implements KeptBranches {
     const staged = await staging.prepare(id);
     const history = tookOverAt === undefined ? {} : { [TOOK_OVER_PROPERTY]: String(tookOverAt) };
     await this.#zfs.change("clone", ...asOptions({ ...format.inUse, ...ofGuest(guest), ...history }), snapshot, staged);
-    await fillZvol(host, staged, source);
+    await fillZvol(host, staged, source).catch(async (error: unknown) => {
+      await staging.discard(id);
+      throw error;
+    });
     await this.#zfs.change("set", `${REPLACED_PROPERTY}=yes`, await this.#branches.swap(id, wallMs));
   }
 
-  async show(id: VolumeId, wallMs: number): Promise<void> {
+  async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
     const dataset = datasetOf(this.#dataset, id);
     const known = await this.#zfs.properties([dataset]);
-    const { versions, guest } = stateOf(id, dataset, known);
-    const newest = versions.findLast(({ job }) => job !== undefined);
-    if (newest === undefined) throw new QuorateError("DataMissing", `${dataset} has no replicated snapshot yet`);
+    const { guest } = stateOf(id, dataset, known);
+    checkedMaker(id, version);
     await this.#parts.keys.load(known.get(dataset));
-    await this.#clone(id, `${dataset}@${newest.name}`, wallMs, { ...ofGuest(guest), [INSPECTED_PROPERTY]: "yes" });
+    await this.#clone(id, `${dataset}@${version}`, wallMs, { ...ofGuest(guest), [INSPECTED_PROPERTY]: "yes" });
   }
 
   async #clone(id: VolumeId, snapshot: string, wallMs: number, marks: Settings): Promise<void> {

@@ -196,7 +196,7 @@ export class ZfsReplication implements ReplicationStorage {
 }
 
 function checkedSnapshot(name: string): string {
-  if (/^[\w.:-]{1,200}$/.test(name)) return name;
+  if (/^[\w.: -]{1,200}$/.test(name)) return name;
   throw new QuorateError("InvalidName", `${JSON.stringify(name)} is no name of a snapshot`);
 }
 

@@ -91,7 +91,7 @@ test("a stream is whole or a difference, without what lies between; never forced
     replication.send(root, { to: ref(to), ...(base === undefined ? {} : { from: ref(base) }) }).args.join(" ");
   assert.equal(args(), `send tank/guests/vm-100-root@${to}`);
   assert.equal(args("0"), `send -i @0 tank/guests/vm-100-root@${to}`);
-  for (const name of ["a b", "a@b", "a/b", "../x", ""]) {
+  for (const name of ["a,b", "a%b", "a\nb", "a@b", "a/b", "../x", ""]) {
     assert.throws(() => args(name), { reason: "InvalidName" }, name);
   }
   assert.throws(() => replication.send(root, { to: ref("mine") }), { reason: "NotOurs" });

@@ -154,6 +154,8 @@ export class ZfsStorage implements StorageDriver {
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requireNothingOfItsOwn(dataset, known);
     if (whose === undefined) await this.#say(dataset, guest);
+    // A promotion that was killed has left half a disk there.
+    if (this.#parts.format.type === "volume") await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
     const path = await this.#open(dataset, properties);
     // The replica mark is removed last. A half-activated volume still belongs to its job.
