@@ -114,7 +114,7 @@ export const WRITERS: readonly Writer[] = [
     owns: status("nodeName", "vmid"),
     sets: [annotation(PROVISIONED_ANNOTATION), ...status("adoptedFrom"), ...conditions("Ready", "VmidUnique")],
   },
-  { kind: "Guest", ...CRM, owns: [], sets: status("nodeName", "lock", "migrationUid") },
+  { kind: "Guest", ...CRM, owns: status("migrationUid"), sets: status("nodeName", "lock") },
   {
     kind: "Guest",
     ...MEMBERSHIP,

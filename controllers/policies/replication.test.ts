@@ -112,7 +112,7 @@ describe("a ReplicationPolicy", () => {
 
 describe("a schedule with which a ReplicationPolicy cannot do what it says", () => {
   const cases: [string, object, RegExp][] = [
-    ["is none", { schedule: "*/90" }, /^False ScheduleRefused: .* repetition 90 is out of range/],
+    ["is none", { schedule: "*/25:00" }, /^False ScheduleRefused: .* repetition 25 is out of range/],
     ["has an unknown time zone", { timeZone: "Europe/Berln" }, /^False ScheduleRefused: time zone "Europe\/Berln"/],
     [
       "lets copies grow too old",
