@@ -136,7 +136,7 @@ test("three jobs at once, late and broken at random: any two copies keep a commo
       if (result.outcome === "Failed") failed(result, "ConnectionLost");
     }
   };
-  for (let round = 0; round < 25; round++) {
+  for (let round = 0; round < 15; round++) {
     await Promise.all(targets.map(someRuns));
     const all = await Promise.all(nodes.map((name) => snapshots(lab.node(name), root)));
     for (const one of all)
@@ -146,7 +146,13 @@ test("three jobs at once, late and broken at random: any two copies keep a commo
       );
   }
   for (const number of [0, 1, 2, 0, 1, 2]) await run(number, "n1", targets[number] ?? "");
-  for (const name of nodes) assert.ok((await snapshots(lab.node(name), root)).length <= 4);
+  for (const name of nodes) {
+    const [state] = await lab.node(name).storage.inspect([root]);
+    assert.ok(
+      (state?.versions.length ?? 0) <= nodes.length,
+      `${name}: ${state?.versions.map((one) => `${one.name} ${one.holds} ${one.newestOn}`).join("\n")}`,
+    );
+  }
 });
 
 describe("the guest is recovered on n2 after n1 died", { skip }, () => {

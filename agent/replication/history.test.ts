@@ -110,7 +110,7 @@ class World {
       ({ order, newestOn }) => order <= (base?.order ?? -1) && newestOn?.includes(target.name),
     );
     mark(source, target.name, made.id);
-    for (const one of [...had.slice(0, 1), ...had.slice(-1), ...sent.slice(0, 1)])
+    for (const one of [...had.slice(0, 1), ...(base === undefined ? [] : [base]), ...sent.slice(0, 1)])
       mark(source, target.name, one.id, true);
     for (const one of sent) {
       if (base === undefined) assert.ok(!target.exists);
@@ -122,8 +122,13 @@ class World {
         Object.assign(target, { begunBy: undefined, unheardBy: source.name });
       base = one;
       if (one === made) {
+        // As `Guarantee.marksFor`: the first mark of a node replaces its old ones.
+        const told = new Set([ANY_NODE]);
         for (const { id: of, newestOn = [] } of source.versions) {
-          for (const name of newestOn.filter((each) => each === ANY_NODE || counts(each))) mark(target, name, of);
+          for (const name of newestOn.filter((each) => each === ANY_NODE || counts(each))) {
+            mark(target, name, of, told.has(name));
+            told.add(name);
+          }
         }
         mark(target, source.name, made.id);
       }

@@ -228,7 +228,11 @@ export class VolumeRun {
     const { job, jobs } = this.#context.request;
     await this.#guarantee.letGo(source, this.#base);
     const old = this.#context.turns.unused(this.#old(source, copy).source);
-    const kept = old.length === 0 ? [] : (await this.storage.discard(this.ref, job, old)).kept;
+    // Our hold stays beside that of another job. `letGo` of that job finds its own by their number.
+    const shared = source.versions.filter((one) => one.job === job && one.holds > 1).map(({ name }) => name);
+    const kept = shared.filter((name) => old.some((one) => one.name === name));
+    const free = old.filter(({ name }) => !kept.includes(name));
+    if (free.length > 0) kept.push(...(await this.storage.discard(this.ref, job, free)).kept);
     this.#stays(kept);
     const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
     await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);

@@ -134,7 +134,8 @@ export class Guarantee {
     const own = steps.filter(({ isForeign }) => !isForeign).map(({ to }) => to);
     // The first stream stays possible, so that it can be resumed.
     const mayHave = [
-      ...had.filter(({ name }, i) => i === 0 || i === had.length - 1 || name === whole),
+      ...had.filter(({ name }, i) => i === 0 || name === whole),
+      ...(base?.job === undefined ? [] : [base]),
       ...own.slice(0, 1),
       ...own.slice(-1),
     ];
