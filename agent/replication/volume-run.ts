@@ -8,6 +8,7 @@ import {
   type ReplicationStorage,
   type Step,
   type Version,
+  type VersionRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
@@ -89,7 +90,7 @@ export class VolumeRun {
     const left = turns.unused(leftovers(request.job, source, target, retention, others));
     if (left.length === 0) return;
     this.#say(`removing ${namesOf(left)}, which never arrived`);
-    await this.storage.discard(this.ref, request.job, left);
+    await this.#discard(source, left);
   }
 
   /** Call this when the run has made a version with this name. @param now the source as it is @param whole see `Guarantee.begins` */
@@ -225,18 +226,23 @@ export class VolumeRun {
 
   /** Likewise from the source, with old holds and cursors. */
   async tidySource(source: VolumeState, copy: VolumeState): Promise<void> {
-    const { job, jobs } = this.#context.request;
+    const { jobs } = this.#context.request;
     await this.#guarantee.letGo(source, this.#base);
     const old = this.#context.turns.unused(this.#old(source, copy).source);
-    // Our hold stays beside that of another job. `letGo` of that job finds its own by their number.
-    const shared = source.versions.filter((one) => one.job === job && one.holds > 1).map(({ name }) => name);
-    const kept = shared.filter((name) => old.some((one) => one.name === name));
-    const free = old.filter(({ name }) => !kept.includes(name));
-    if (free.length > 0) kept.push(...(await this.storage.discard(this.ref, job, free)).kept);
+    const kept = await this.#discard(source, old);
     this.#stays(kept);
     const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
     await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
     await this.#guarantee.moveCursor(source, this.#begun().newest, jobs);
+  }
+
+  /** Our hold stays beside that of another job, which finds its own by their number. @returns the names of those that stay */
+  async #discard({ versions }: VolumeState, old: readonly VersionRef[]): Promise<string[]> {
+    const { job } = this.#context.request;
+    const isShared = ({ id }: VersionRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);
+    const free = old.filter((one) => !isShared(one));
+    const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free)).kept;
+    return [...old.filter(isShared).map(({ name }) => name), ...kept];
   }
 
   #old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
