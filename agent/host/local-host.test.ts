@@ -127,8 +127,9 @@ describe("spawn", () => {
     await once(server, "listening");
     const address = server.address();
     const port = typeof address === "object" ? address?.port : undefined;
+    const closed = once(server, "close");
     await host.run("bash", ["-c", `printf through > /dev/tcp/127.0.0.1/${port}`], { timeoutMs: 5000 });
-    await once(server, "close");
+    await closed;
     assert.equal(readFileSync(out, "utf8"), "through");
   });
 });
