@@ -1,5 +1,5 @@
 import type { VolumeState } from "./driver.ts";
-import type { JobId, VolumeId } from "./names.ts";
+import { type JobId, makerOf, type VolumeId } from "./names.ts";
 import type { ReplicationStorage, Step } from "./replication-storage.ts";
 import { ANY_NODE, type CopyMark, type Version } from "./version.ts";
 
@@ -180,12 +180,13 @@ export class Guarantee {
       );
   }
 
-  /** Releases what this job, or one that is gone, still holds of these versions. @param jobs those of the guest; absent: not known */
+  /** Releases the holds of jobs that are gone on these versions, and ours on those of others. @param jobs those of the guest; absent: not known */
   async releaseStale(names: readonly string[], jobs: readonly JobId[] | undefined): Promise<void> {
     const { storage, volume, job: own } = this.#run;
     if (names.length === 0) return;
     for (const { name, job } of (await storage.holdsOn?.(volume, names)) ?? [])
-      if (job === own || jobs?.includes(job) === false) await storage.release(volume, job, [name]);
+      if (job === own ? makerOf(volume, name) !== own : jobs?.includes(job) === false)
+        await storage.release(volume, job, [name]);
   }
 
   /** The job's only cursor is at the version that has arrived. Those of jobs that are gone are removed. */

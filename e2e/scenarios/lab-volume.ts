@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { open } from "node:fs/promises";
-import type { LabHost } from "../lab/index.ts";
+import { type LabHost, waitFor } from "../lab/index.ts";
 
 /** For `Cluster.spec.storages`: what each host of a lab has. */
 export const STORAGES = [
@@ -49,7 +49,12 @@ export class LabVolume {
   /** A checksum of the disk in a snapshot. @param stride one of so many blocks is read */
   async digest(host: LabHost, snapshot: string, stride = 1): Promise<string> {
     if (!this.isZfs) return digestOf(await host.livePath(`${this.place}/versions/${snapshot}/disk.raw`), stride);
-    const destroy = () => host.run("zfs", ["destroy", CLONE], { ...PATIENT, exitCodes: [0, 1] });
+    // It is busy for some moments after its last use.
+    const isGone = async () => {
+      const { exitCode, stderr } = await host.run("zfs", ["destroy", CLONE], { ...PATIENT, exitCodes: [0, 1] });
+      return exitCode === 0 || stderr.includes("does not exist");
+    };
+    const destroy = () => waitFor(isGone, PATIENT.timeoutMs, `the end of ${CLONE}`, { ignoreErrors: false });
     // A reset of the host may have left one.
     await destroy();
     const properties = ["-o", "readonly=on", "-o", "mountpoint=/run/look"];
