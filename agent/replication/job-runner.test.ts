@@ -167,7 +167,7 @@ describe("the log of a run", () => {
     assert.equal(lab.status.state, "Failed");
     assert.deepEqual(lab.status.log, ["2026-01-01T00:02:00.000Z failed: NetworkUnreachable: n2 is away"]);
     lab.fails = undefined;
-    lab.send = () => Promise.reject(new QuorateError("Diverged", "x".repeat(5000)));
+    lab.send = () => Promise.reject(new QuorateError("NoSpace", "x".repeat(5000)));
     await lab.run();
     assert.equal(lab.status.log?.at(-1)?.length, 300);
     assert.ok((lab.status.log?.join("").length ?? 0) <= 2000);

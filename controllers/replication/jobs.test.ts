@@ -184,9 +184,9 @@ describe("a job that cannot run says why", () => {
     ],
     [
       "a bad schedule",
-      job(undefined, { schedule: "*/61" }),
+      job(undefined, { schedule: "*/25:00" }),
       {},
-      /ScheduleRefused: schedule "\*\/61" at position 3: repetition 61/,
+      /ScheduleRefused: schedule "\*\/25:00" at position 3: repetition 25/,
     ],
     ["a schedule that never fires", job(undefined, { schedule: "02-30" }), {}, /ScheduleRefused: .*never fires/],
     [
