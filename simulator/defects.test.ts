@@ -132,7 +132,8 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
     steps: [
       [30, { op: "store.backup" }],
       [31, move("vm:101", "node2")],
-      [43, { op: "store.restore" }],
+      // The planted defect shows only at some moments of the rounds of agents and controllers.
+      [42, { op: "store.restore" }],
     ],
     by: "guest.runs-twice",
     until: 80,
