@@ -55,6 +55,11 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
   });
 
   test("its status: quorum, members, versions, links with their peers", async () => {
+    // The ring forms as soon as one link is up.
+    await until("both links", async () => {
+      const { running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
+      return running?.links.every(({ peers }) => peers.every(({ connected }) => connected)) === true;
+    });
     const { quorum, version, running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
     assert.ok(quorum.state === "Running");
     assert.equal(quorum.nodeId, 1);
