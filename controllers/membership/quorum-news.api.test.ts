@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES, CLUSTERS } from "../../crds/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
-import { EVENTS, EventRecorder, KubeClient } from "../../kube/index.ts";
+import { EVENTS, EventRecorder, KubeClient, LEASES } from "../../kube/index.ts";
 import type { RunningController } from "../runtime/index.ts";
 import {
   applyAll,
@@ -37,10 +37,19 @@ describe("a cluster that loses its quorum", { skip }, () => {
     await controller?.stop();
     await events?.stop();
   };
+  /** Silence counts only while the stream of Leases is alive. Real controllers keep it so by their own Lease. */
+  const leader = { namespace, name: "leader" };
+  const renewAsLeader = () =>
+    client.mergePatch(
+      LEASES,
+      leader,
+      { metadata: { annotations: { at: String(Date.now()) } } },
+      { fieldManager: "test" },
+    );
   const quorateIs = (wanted: string) =>
     eventually(
       `Quorate=${wanted}`,
-      () => must(client, CLUSTERS, namespace, "lab"),
+      () => renewAsLeader().then(() => must(client, CLUSTERS, namespace, "lab")),
       (object) => assert.equal(condition(object, "Quorate"), wanted),
       40_000,
     );
@@ -60,6 +69,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     controlPlane = await startApi();
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     await controlPlane.kubectl(["create", "namespace", namespace]);
+    await client.create(LEASES, { metadata: leader, spec: {} }, { fieldManager: "test" });
     await begin();
     await applyAll(controlPlane, namespace, [
       {
