@@ -89,6 +89,7 @@ class Run {
     this.#log.add(`job ${job} from ${source} to ${target}`);
     const startedMs = this.#clock.elapsedMs();
     const before = await this.#target();
+    const whole = newestCompleteSet(before)?.name;
     let endUse = () => {};
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
     let volumes: VolumeRun[] = [];
@@ -100,7 +101,7 @@ class Run {
         for (const volume of volumes) await volume.prepare();
         name = await this.#snapshot(volumes);
         const now = await this.#inspect();
-        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, newestCompleteSet(before)?.name);
+        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
       });
       for (const volume of volumes) sent.push(await volume.send());
     } finally {

@@ -110,13 +110,13 @@ export class VolumeRun {
     const { newest, now, steps } = this.#begun();
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
-    for (const step of steps) {
+    for (const [i, step] of steps.entries()) {
       const marks = step.to === newest ? this.#guarantee.marksFor(now, newest) : undefined;
       const stream = (how: Step) => this.#stream(how, marks, meter);
       // The tool that made it must not remove it while it is the only common one.
       if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
-      bytes += await (step === steps[0] ? this.#sendFirst(step, stream) : stream(step));
-      const before = steps[steps.indexOf(step) - 1];
+      bytes += await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
+      const before = steps[i - 1];
       if (before?.isForeign) await this.storage.release(this.ref, request.job, [before.to.name]);
     }
     const { kind, via } = this.plan;

@@ -9,9 +9,11 @@
  * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an interruption leaves at most a
  * subvolume that the file does not name, and the next change removes it.
  */
+
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
+import { Turns } from "../../turns.ts";
 import type { VolumeState } from "../driver.ts";
 import { marked } from "../guarantee.ts";
 import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName, volumeOf } from "../names.ts";
@@ -36,8 +38,8 @@ export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | 
 }
 
 export class BtrfsVolume {
-  /** The last change of each volume that was asked for, by its path. */
-  static readonly #turns = new WeakMap<Host, Map<string, Promise<unknown>>>();
+  /** By the path of the volume. */
+  static readonly #turns = new WeakMap<Host, Turns>();
   readonly id: VolumeId;
   readonly path: string;
   readonly live: string;
@@ -98,9 +100,9 @@ export class BtrfsVolume {
 
   /** Replaces the record. Changes of one volume wait for each other. @throws QuorateError DataMissing */
   change(next: (record: VolumeRecord) => VolumeRecord | Promise<VolumeRecord>): Promise<void> {
-    const turns = BtrfsVolume.#turns.get(this.#btrfs.host) ?? new Map<string, Promise<unknown>>();
+    const turns = BtrfsVolume.#turns.get(this.#btrfs.host) ?? new Turns();
     BtrfsVolume.#turns.set(this.#btrfs.host, turns);
-    const work = async () => {
+    return turns.run(this.path, async () => {
       const before = await this.require();
       await this.#sweep(before);
       const wanted = await next(before);
@@ -109,10 +111,7 @@ export class BtrfsVolume {
       const after = becomesCopy ? { ...wanted, endedLive: await this.liveToGiveUp() } : wanted;
       await this.#write(after);
       await this.#sweep(after);
-    };
-    const done = (turns.get(this.path) ?? Promise.resolve()).then(work, work);
-    turns.set(this.path, done);
-    return done;
+    });
   }
 
   /** The UUID of `live`, if there is one. @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it */
