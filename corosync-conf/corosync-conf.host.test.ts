@@ -34,19 +34,29 @@ function quorateSays(text: string): string {
     readConf(text);
     return "taken";
   } catch (error) {
-    return /^line \d+/.exec((error as Error).message)?.[0] ?? String(error);
+    return (error as Error).message;
   }
 }
 
-/** Where corosync crashes, Quorate refuses the file at any line. */
+/** How far a parser has read. */
+const lineOf = (said: string) => Number(/^line (\d+)/.exec(said)?.[1] ?? Number.POSITIVE_INFINITY);
+
+/**
+ * Where corosync crashes, Quorate refuses the file at any line. After a section within a logger, corosync uses memory that it has freed. Most often
+ * it crashes, but it may say anything about the later lines.
+ */
 function assertAgreement(text: string): boolean {
   const said = corosyncSays(text);
   const ours = quorateSays(text);
   if (said === "crash") assert.notEqual(ours, "taken");
-  else assert.equal(ours, said);
+  else if (ours.endsWith("with which corosync crashes")) assert.ok(lineOf(said) > lineOf(ours), `${said}; ${ours}`);
+  else assert.equal(ours.split(":")[0], said);
   if (ours === "taken") assert.equal(corosyncSays(writeConf(readConf(text).entries)), "taken");
   return ours === "taken";
 }
+
+/** Corosync 3.1.7 takes the last key for the name of the subsystem. */
+const USES_FREED_MEMORY = "logging {\n logger_subsys {\n: {\n subsys: 0\n }\n two words: 0\n}";
 
 describe("against the parser of the installed corosync", { skip: absent }, () => {
   const files = join(import.meta.dirname, "testdata");
@@ -60,7 +70,7 @@ describe("against the parser of the installed corosync", { skip: absent }, () =>
       fc.property(someTexts, (text) => {
         counts[assertAgreement(text) ? "taken" : "refused"] += 1;
       }),
-      { numRuns: 200 },
+      { numRuns: process.env.QUORATE_LONG === "1" ? 4_000 : 200, examples: [[USES_FREED_MEMORY]] },
     );
     assert.ok(counts.taken > 20 && counts.refused > 20, JSON.stringify(counts));
   });
