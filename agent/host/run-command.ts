@@ -1,5 +1,4 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { execa } from "execa";
 import { CommandError, type RunOptions, type RunResult, type SpawnOptions } from "./host.ts";
 
 /** The words before each command, e.g. `nsenter …`. Empty on the host itself. */
@@ -21,21 +20,24 @@ export async function runCommand(
   if (options.signal?.aborted === true)
     throw new CommandError("CommandAborted", `${title}: not started, aborted before`, silent);
   const [file, ...rest] = [...prefix, command, ...args];
-  const child = execa(file ?? command, rest, {
-    cwd: "/",
-    env: environment(options.env),
-    extendEnv: false,
-    // A group of its own, so that the end reaches what the command itself started.
-    detached: true,
-    reject: false,
-    stripFinalNewline: false,
-    maxBuffer: options.maxOutput ?? 8 * 1024 * 1024,
-    ...(options.input === undefined ? { stdin: "ignore" as const } : { input: options.input }),
-  });
+  let child: ChildProcess;
+  try {
+    child = spawn(file ?? command, rest, {
+      cwd: "/",
+      env: environment(options.env),
+      // A group of its own, so that the end reaches what the command itself started.
+      detached: true,
+      stdio: [options.input === undefined ? "ignore" : "pipe", "pipe", "pipe"],
+    });
+  } catch (error) {
+    throw new CommandError("CommandFailed", `${title}: not started: ${error}`, silent);
+  }
+  // A command need not read its input.
+  child.stdin?.on("error", () => {}).end(options.input);
+  const output = { ...silent };
   const end = endAfter(child.pid, options);
-  const result = await Promise.race([child, end.overdue]);
+  const result = await Promise.race([outcomeOf(child, output, options.maxOutput), end.overdue]);
   end.clear();
-  const output = result === undefined ? silent : { stdout: result.stdout, stderr: result.stderr };
   const said = lastLines(output.stderr) || lastLines(output.stdout);
   if (end.cause() === "abort") throw new CommandError("CommandAborted", `${title}: aborted`, output);
   if (end.cause() === "timeout" || result === undefined) {
@@ -45,7 +47,7 @@ export async function runCommand(
       output,
     );
   }
-  if (result.isMaxBuffer) {
+  if (result.saidTooMuch) {
     endGroup(child.pid, "SIGKILL");
     throw new CommandError(
       "CommandOutputTooLarge",
@@ -54,7 +56,7 @@ export async function runCommand(
     );
   }
   // 127 is what env and nsenter answer when they cannot find the command.
-  if (result.code === "ENOENT" || (prefix.length > 0 && result.exitCode === 127)) {
+  if (result.error?.code === "ENOENT" || (prefix.length > 0 && result.exitCode === 127)) {
     throw new CommandError(
       "CommandNotFound",
       `${command}: no such command on this host; install it${said && ` (${said})`}`,
@@ -65,13 +67,42 @@ export async function runCommand(
     const how =
       result.exitCode !== undefined
         ? `exit code ${result.exitCode}`
-        : (result.signal ?? result.shortMessage ?? "not started");
+        : (result.signal ?? result.error?.message ?? "not started");
     throw new CommandError("CommandFailed", `${title}: ${how}${said && `: ${said}`}`, {
       ...output,
       exitCode: result.exitCode,
     });
   }
   return { ...output, exitCode: result.exitCode };
+}
+
+interface Outcome {
+  readonly exitCode?: number | undefined;
+  readonly signal?: NodeJS.Signals | null;
+  readonly error?: NodeJS.ErrnoException;
+  readonly saidTooMuch?: true;
+}
+
+/** Adds what the child prints to `output`. Execa would do this, but it more than doubles what a command costs the agent. */
+function outcomeOf(
+  child: ChildProcess,
+  output: Omit<RunResult, "exitCode">,
+  maxOutput = 8 * 1024 * 1024,
+): Promise<Outcome> {
+  return new Promise((resolve) => {
+    for (const name of ["stdout", "stderr"] as const)
+      child[name]
+        ?.setEncoding("utf8")
+        .on("error", (error) => resolve({ error }))
+        .on("data", (text: string) => {
+          output[name] += text;
+          if (output[name].length <= maxOutput) return;
+          child[name]?.destroy();
+          resolve({ saidTooMuch: true });
+        });
+    child.on("error", (error) => resolve({ error }));
+    child.on("close", (code, signal) => resolve({ exitCode: code ?? undefined, signal }));
+  });
 }
 
 /** See Host.spawn. */
