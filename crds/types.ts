@@ -2918,7 +2918,8 @@ export interface RetentionPolicy {
  */
 export interface ReplicationTransfer {
   /**
-   * Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type.
+   * Secure: mutual TLS between the agents. Insecure: in the clear, unless the stream has a limit or compression is Zstd.
+   * Default: Cluster.spec.migration.type.
    */
   type?: TransferType;
   /**

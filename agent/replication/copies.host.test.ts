@@ -275,6 +275,7 @@ test("the hold on another job's snapshot goes, also that of a run that failed", 
   const parts = lab.parts(n1, n2);
   const atSend: unknown[] = [];
   const target = Object.assign(Object.create(parts.target), {
+    session: parts.target.session.bind(parts.target),
     describe: parts.target.describe.bind(parts.target),
     receive: async () => {
       atSend.push(await holds());

@@ -82,7 +82,7 @@ class Killer {
       get: (target, key) => {
         const value: unknown = Reflect.get(target, key);
         if (typeof value !== "function") return value;
-        if (key === "send" || key === "failure") return value.bind(target);
+        if (key === "send" || key === "failure" || key === "session") return value.bind(target);
         return (...args: unknown[]) => this.#effect(`${prefix}.${String(key)}`, () => value.apply(target, args));
       },
     });

@@ -201,6 +201,11 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
   return sent.length < newer.length || isWritten(target) ? "Branch" : "RollBack";
 }
 
+/** Whether data that the plan did not foresee are kept as a branch, when the target refuses a stream for them. Otherwise the run fails. */
+export function mayBranch({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
+  return beyond === "BranchIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
+}
+
 function isWritten({ writtenBytes = 0 }: VolumeState): boolean {
   return writtenBytes > 0;
 }

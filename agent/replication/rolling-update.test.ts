@@ -29,6 +29,7 @@ test("the target is updated later than the source, in the middle of a run: that 
   await nodes.write(n1, "third");
   const sending = Promise.withResolvers<void>();
   const watched = Object.assign(Object.create(parts.target), {
+    session: parts.target.session.bind(parts.target),
     describe: parts.target.describe.bind(parts.target),
     receive: (stream: Parameters<typeof parts.target.receive>[0]) =>
       parts.target.receive({ ...stream, onBytes: () => sending.resolve() }),

@@ -327,6 +327,7 @@ describe("a broken run", { skip }, () => {
 
 function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
   return {
+    session: (work) => target.session(work),
     describe: (...args) => target.describe(...args),
     receive: (...args) => target.receive(...args),
     discard: (...args) => target.discard(...args),
@@ -359,31 +360,36 @@ describe("the surroundings", { skip }, () => {
     assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
   });
 
+  const [datasets, each] = underTest.name === "zfs" && process.env.QUORATE_LONG === "1" ? [250, 260] : [10, 30];
   test(
-    "what others have in the pool costs nothing: the same commands with hundreds of snapshots beside",
+    `what others have in the pool costs nothing: the same commands and output beside ${datasets * each} snapshots`,
     anyZfs,
-    async () => {
-      const commands = async () => {
+    async (t) => {
+      const cost = async () => {
         const host = lab.n1.machine.host;
-        let count = 0;
+        const counts = { commands: 0, lines: 0 };
         const counting = {
           ...host,
-          run: (...args: Parameters<typeof host.run>) => {
-            count++;
-            return host.run(...args);
+          run: async (...args: Parameters<typeof host.run>) => {
+            counts.commands++;
+            const result = await host.run(...args);
+            counts.lines += result.stdout.split("\n").length;
+            return result;
           },
         };
         const storage = openStorage(counting, underTest.storage);
-        succeeded(await run({ host: counting, storage: () => storage }));
-        return count;
+        t.diagnostic(`${succeeded(await run({ host: counting, storage: () => storage })).durationSeconds} s`);
+        return counts;
       };
       succeeded(await run());
-      const alone = await commands();
+      const alone = await cost();
+      const others = "tank/guests/others";
       await shell(
         lab.n1,
-        "zfs create tank/guests/others; i=0; while [ $i -lt 300 ]; do zfs snapshot tank/guests/others@s$i; i=$((i+1)); done",
+        `zfs create -o mountpoint=none ${others} && seq 2 ${datasets} | xargs -I N zfs create ${others}/N`,
       );
-      assert.equal(await commands(), alone);
+      for (let i = 0; i < each; i++) await lab.n1.machine.zfs("snapshot", "-r", `${others}@s${i}`);
+      assert.deepEqual(await cost(), alone);
     },
   );
 });

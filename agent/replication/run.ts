@@ -39,7 +39,7 @@ export async function replicate(
     return run();
   };
   try {
-    const success = await run().catch(again).catch(again);
+    const success = await parts.target.session(() => run().catch(again).catch(again));
     return { outcome: "Succeeded", ...success, log: log.lines };
   } catch (error) {
     const aborted = new QuorateError("Aborted", `job ${request.job}: the run was aborted`);
@@ -226,9 +226,6 @@ class Run {
   async #verify(volumes: readonly VolumeRun[]): Promise<VolumeState[]> {
     const there = await this.#parts.target.describe(this.#request.volumes);
     for (const [i, volume] of volumes.entries()) volume.verify(there[i]);
-    await this.#turns.take(async () => {
-      for (const volume of volumes) await volume.arrived();
-    });
     return there;
   }
 
@@ -240,8 +237,9 @@ class Run {
         for (const [i, volume] of volumes.entries()) {
           const [source, copy] = [here[i], there[i]];
           if (source === undefined || copy === undefined) continue;
-          onTarget.push(volume.tidyTarget(source, copy).catch((error: unknown) => this.#untidy(error)));
-          await volume.tidySource(source, copy);
+          const old = volume.old(source, copy);
+          onTarget.push(volume.tidyTarget(old.target).catch((error: unknown) => this.#untidy(error)));
+          await volume.tidySource(source, old.source);
         }
       });
     } catch (error) {

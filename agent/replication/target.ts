@@ -1,4 +1,5 @@
 import type { ChildProcess } from "node:child_process";
+import type { Socket } from "node:net";
 import type { QuorateError } from "../../errors.ts";
 import type { CopyMark, GuestVolume, JobId, Step, VersionRef, VolumeState } from "../storage/index.ts";
 
@@ -9,8 +10,8 @@ export interface VolumeStream {
   readonly step: Step;
   /** The newest versions of the other nodes. The receiver remembers them, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
-  /** Starts the command that writes the stream to its standard output (a pipe, as is standard error). */
-  readonly produce: () => ChildProcess;
+  /** Starts the command that writes the stream to this standard output. Its standard error is a pipe. */
+  readonly produce: (output: "pipe" | Socket) => ChildProcess;
   /** Translates a failure of the command. */
   readonly failure: (error: QuorateError) => QuorateError;
   readonly bytesPerSecond?: number;
@@ -24,6 +25,8 @@ export interface VolumeStream {
  * what it accepts. Runs know nothing else of it.
  */
 export interface ReplicationTarget {
+  /** Does work that makes several calls. They may share a connection. */
+  session<T>(work: () => Promise<T>): Promise<T>;
   /** The target's states of these volumes, in their order. */
   describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes when the version is completely and durably stored. */

@@ -12,7 +12,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { bothCan, leftovers, planCleanup, type Retention, stepsOf, type VolumePlan } from "./planner.ts";
+import { bothCan, leftovers, mayBranch, planCleanup, type Retention, stepsOf, type VolumePlan } from "./planner.ts";
 import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
@@ -144,10 +144,8 @@ export class VolumeRun {
       return await stream(removes ? { ...step, removesEmpty: true } : step);
     } catch (error) {
       const { reason, message } = classify(error);
-      const mayBranch =
-        plan.kind === "incremental" &&
-        (plan.beyond === "BranchIfWritten" || (plan.beyond === "Nothing" && target.replicaOf !== undefined));
-      if (mayBranch && HAS_MORE.includes(reason)) await this.#branchOff(plan.base);
+      if (plan.kind === "incremental" && mayBranch(plan, target) && HAS_MORE.includes(reason))
+        await this.#branchOff(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
       // A stream that came further is resumed again.
       else if ((await parts.target.describe([this.ref]))[0]?.partial?.token !== resumeToken) throw error;
@@ -186,7 +184,7 @@ export class VolumeRun {
       volume: this.ref,
       step,
       ...(marks === undefined ? {} : { marks }),
-      produce: () => parts.host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] }),
+      produce: (output) => parts.host.spawn(command, args, { stdio: ["ignore", output, "pipe"] }),
       failure: (error) => this.storage.failure(error),
       onBytes: (count) => meter.add(count),
       ...(request.bytesPerSecond === undefined ? {} : { bytesPerSecond: request.bytesPerSecond }),
@@ -212,28 +210,35 @@ export class VolumeRun {
     throw new QuorateError("NotVerified", message);
   }
 
-  /** Call this when all volumes of the run have arrived. */
-  async arrived(): Promise<void> {
-    await this.#guarantee.arrived(this.#begun().newest);
+  /** What is to be removed from each side, after the run has been recorded. */
+  old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
+    const { request, retention, others } = this.#context;
+    const here = this.#guarantee.afterArrival(source, this.#begun().newest);
+    return planCleanup(request.job, here, copy, retention, others, request.jobs);
   }
 
-  /** Removes old versions from the target, after the run has been recorded. */
-  async tidyTarget(source: VolumeState, copy: VolumeState): Promise<void> {
+  async tidyTarget(old: readonly VersionRef[]): Promise<void> {
     const { request, parts } = this.#context;
-    const old = this.#old(source, copy).target;
     if (old.length > 0) this.#stays((await parts.target.discard(request.job, this.ref, old)).kept);
   }
 
-  /** Likewise from the source, with old holds and cursors. */
-  async tidySource(source: VolumeState, copy: VolumeState): Promise<void> {
+  /** Also removes old marks, holds and cursors. */
+  async tidySource(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
     const { jobs } = this.#context.request;
+    const { newest } = this.#begun();
     await this.#guarantee.letGo(source, this.#base);
-    const old = this.#context.turns.unused(this.#old(source, copy).source);
-    const kept = await this.#discard(source, old);
+    const unused = this.#context.turns.unused(old);
+    const kept = await this.#discard(source, unused);
     this.#stays(kept);
+    const gone = new Set(unused.map(({ name }) => name));
+    for (const name of kept) gone.delete(name);
+    await this.#guarantee.arrived(
+      source.versions.filter(({ name }) => !gone.has(name)),
+      newest,
+    );
     const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
     await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
-    await this.#guarantee.moveCursor(source, this.#begun().newest, jobs);
+    await this.#guarantee.moveCursor(source, newest, jobs);
   }
 
   /** Our hold stays beside that of another job, which finds its own by their number. @returns the names of those that stay */
@@ -241,13 +246,8 @@ export class VolumeRun {
     const { job } = this.#context.request;
     const isShared = ({ id }: VersionRef) => versions.some((one) => one.id === id && one.job === job && one.holds > 1);
     const free = old.filter((one) => !isShared(one));
-    const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free)).kept;
+    const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free, versions)).kept;
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
-  }
-
-  #old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
-    const { request, retention, others } = this.#context;
-    return planCleanup(request.job, source, copy, retention, others, request.jobs);
   }
 
   #stays(names: readonly string[]): void {

@@ -157,10 +157,20 @@ export class Guarantee {
     return [...marks, { node: source, id: newest.id }];
   }
 
-  /** The target's own list contains the version. */
-  async arrived({ id }: Version): Promise<void> {
+  /** The source as it will be after `arrived`. */
+  afterArrival(source: VolumeState, { id }: Version): VolumeState {
+    const changes = marked(source.versions, [{ node: this.#run.target, id }]);
+    const next = new Map(changes.map(({ version, newestOn }) => [version, { ...version, newestOn }]));
+    return { ...source, versions: source.versions.map((version) => next.get(version) ?? version) };
+  }
+
+  /**
+   * The target's own list contains the version, so its other marks end. Call this after old versions are removed: most of those marks go with them.
+   * @param versions those that are left
+   */
+  async arrived(versions: readonly Version[], { id }: Version): Promise<void> {
     const { storage, volume, target } = this.#run;
-    await storage.mark(volume, [{ node: target, id }]);
+    await storage.mark(volume, [{ node: target, id }], versions);
   }
 
   /**

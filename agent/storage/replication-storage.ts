@@ -105,8 +105,14 @@ export interface ReplicationStorage {
    * Releases this job's and its maker's hold on each version and destroys it. One that no job of the guest made, or whose name now
    * has another id, is refused (`NotOurs`) before anything is destroyed; one that is gone already is a success; one that somebody
    * else holds, or that a kept branch depends on, is kept and returned.
+   * @param versions as for `mark`
    */
-  discard(id: VolumeId, job: JobId, versions: readonly VersionRef[]): Promise<{ kept: readonly string[] }>;
+  discard(
+    id: VolumeId,
+    job: JobId,
+    old: readonly VersionRef[],
+    versions?: readonly Version[],
+  ): Promise<{ kept: readonly string[] }>;
 
   /**
    * Rolls a copy back to this version and removes the newer ones. Refused (`NotOurs`) when the volume is no copy, or when no job of the guest

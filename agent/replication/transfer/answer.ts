@@ -12,6 +12,7 @@ import {
 } from "../../storage/index.ts";
 import type { Verdict } from "./admission.ts";
 import type { Connection } from "./connection.ts";
+import { bare, framed } from "./incoming.ts";
 import type { PlainStreams } from "./plain-streams.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
 import type { Limit } from "./rate-limit.ts";
@@ -79,19 +80,19 @@ export async function answer(
     await requireMember(options, peer);
     await requireAllowed(options.mayReceive, "change", volume.vmid, peer);
   };
-  if (request.op === "receive" && request.plain) {
-    await admit();
-    await plain.invite(connection);
-  }
+  const limit = options.sharedLimit?.(connection.addresses.local);
+  // Only a stream in frames can be paced.
+  const isBare = request.op === "receive" && request.bare && limit === undefined;
+  using socket = isBare ? await admit().then(() => plain.invite(connection)) : undefined;
   await earlierChange(volume, receives, options.clock ?? systemClock);
   await admit();
   switch (request.op) {
     case "receive": {
-      const { stream, marks, zstd = false, volume: sent } = request;
+      const { stream, marks, volume: sent } = request;
       const arrival = { job, guest: sent.guest, marks };
-      const limit = options.sharedLimit?.(connection.addresses.local);
-      return exclusively(volume, receives, (signal) =>
-        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, limit, zstd }),
+      const incoming = socket === undefined ? framed(connection, request, limit) : bare(connection, socket);
+      return await exclusively(volume, receives, (signal) =>
+        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, incoming }),
       );
     }
     case "discard":

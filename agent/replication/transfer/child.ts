@@ -53,7 +53,7 @@ export async function withinStall<T>(what: string, work: Promise<T>): Promise<T>
 }
 
 /** The error of a child that did nothing for too long. */
-export function stalled(what: string): QuorateError {
+function stalled(what: string): QuorateError {
   const message = `${what} made no progress for ${STALL_MS / 1000} s; is the pool suspended?`;
   return new QuorateError("StorageStalled", message);
 }

@@ -8,12 +8,12 @@ import type { Compression } from "./compression.ts";
 import { Connection } from "./connection.ts";
 import type { Dialect } from "./dialect.ts";
 import { MAX_ANSWER_BYTES } from "./frames.ts";
-import { commonDialect, hello, isOldAnswer } from "./handshake.ts";
+import { commonDialect, hello, isOldAnswer, stays } from "./handshake.ts";
 import { commonName, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 import { followInvitation } from "./plain-streams.ts";
-import { DEFAULT_PORT, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
+import { DEFAULT_PORT, IDLE_MS, type Operation, parseResult, type Request, type Result, resultIn } from "./protocol.ts";
 import type { Limit } from "./rate-limit.ts";
-import { sendStream } from "./send.ts";
+import { sendBare, sendStream } from "./send.ts";
 import { VERSION_1 } from "./version-1.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
@@ -28,7 +28,7 @@ export interface TransferPeer {
   readonly addresses: readonly string[];
   readonly port?: number;
   readonly identity: TlsIdentity;
-  /** Streams go in the clear. */
+  /** Streams go in the clear, unless they have a limit or are always compressed. */
   readonly isInsecure?: boolean;
   /** `Auto` by default. */
   readonly compression?: Compression | undefined;
@@ -36,8 +36,13 @@ export interface TransferPeer {
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
+interface Line {
+  readonly connection: Connection;
+  readonly dialect: Dialect;
+}
+
 /**
- * The agent of another node as a replication target. Each call uses its own connection. Errors: those of the other side, unchanged, and
+ * The agent of another node as a replication target. Outside of a `session`, each call uses its own connection. Errors: those of the other side, unchanged, and
  * `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`, `NoCommonProtocol`, `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
@@ -47,10 +52,23 @@ export class TransferClient implements ReplicationTarget {
   #isOld = false;
   /** Making one costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
+  #sessions = 0;
+  /** Waits for the next call of a session. */
+  #idle: (Line & { readonly sinceMs: number }) | undefined;
 
   constructor(peer: TransferPeer, clock: Clock = systemClock) {
     this.#peer = peer;
     this.#clock = clock;
+  }
+
+  async session<T>(work: () => Promise<T>): Promise<T> {
+    this.#sessions += 1;
+    try {
+      return await work();
+    } finally {
+      this.#sessions -= 1;
+      this.#takeIdle()?.connection.destroy();
+    }
   }
 
   async describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]> {
@@ -63,7 +81,7 @@ export class TransferClient implements ReplicationTarget {
 
   async receive(stream: VolumeStream): Promise<number> {
     const { job, volume, step, marks, signal } = stream;
-    const { compression = "Auto", sharedLimit } = this.#peer;
+    const { compression = "Auto", sharedLimit, isInsecure } = this.#peer;
     const request: Request = {
       op: "receive",
       job,
@@ -75,16 +93,21 @@ export class TransferClient implements ReplicationTarget {
         ...(step.removesEmpty ? { removesEmpty: true } : {}),
       },
       ...(marks === undefined ? {} : { marks }),
-      ...(this.#peer.isInsecure === true ? { plain: true } : {}),
+      paced: true,
       ...(compression === "None" ? {} : { zstd: true }),
     };
     return this.#with(signal, async (connection, dialect) => {
-      const answer = await this.#request(connection, dialect, request);
-      if (this.#peer.isInsecure === true && answer !== "ready") {
-        await followInvitation(connection, answer, signal);
+      const limit = sharedLimit?.(connection.addresses.remote);
+      const mayBeBare = isInsecure && compression !== "Zstd" && (limit ?? stream.bytesPerSecond) === undefined;
+      const answer = await this.#request(connection, dialect, mayBeBare ? { ...request, bare: true } : request);
+      if (!mayBeBare || answer === "ready") return sendStream(connection, stream, this.#clock, limit, compression);
+      const socket = await followInvitation(connection, answer, signal);
+      try {
         await this.#answer(connection);
+        return await sendBare(connection, stream, socket);
+      } finally {
+        socket.destroy();
       }
-      return sendStream(connection, stream, this.#clock, sharedLimit?.(connection.addresses.remote), compression);
     });
   }
 
@@ -138,12 +161,16 @@ export class TransferClient implements ReplicationTarget {
     const onAbort = () => connection?.destroy();
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
-      connection = await this.#connect(signal);
-      let dialect = VERSION_1;
-      if (!this.#isOld) {
+      signal?.throwIfAborted();
+      const idle = this.#takeIdle();
+      connection = idle?.connection ?? (await this.#connect(signal));
+      let dialect = idle?.dialect ?? VERSION_1;
+      let mayStay = idle !== undefined;
+      if (idle === undefined && !this.#isOld) {
         await connection.send(hello);
         const answer = await this.#answer(connection);
         dialect = commonDialect(this.#peer.node, answer);
+        mayStay = stays(answer);
         this.#isOld = isOldAnswer(answer);
         if (this.#isOld) {
           connection.destroy();
@@ -151,7 +178,10 @@ export class TransferClient implements ReplicationTarget {
         }
       }
       const result = await work(connection, dialect);
-      await connection.finish(FINISH_WITHIN_MS);
+      if (mayStay && this.#sessions > 0 && this.#idle === undefined) {
+        this.#idle = { connection, dialect, sinceMs: this.#clock.elapsedMs() };
+        connection = undefined;
+      } else await connection.finish(FINISH_WITHIN_MS);
       return result;
     } catch (error) {
       if (signal?.aborted === true)
@@ -161,6 +191,15 @@ export class TransferClient implements ReplicationTarget {
       signal?.removeEventListener("abort", onAbort);
       connection?.destroy();
     }
+  }
+
+  /** The waiting connection, unless the other side may be about to close it. */
+  #takeIdle(): Line | undefined {
+    const idle = this.#idle;
+    this.#idle = undefined;
+    if (idle?.connection.isOpen && this.#clock.elapsedMs() - idle.sinceMs < IDLE_MS / 2) return idle;
+    idle?.connection.destroy();
+    return undefined;
   }
 
   async #connect(signal: AbortSignal | undefined): Promise<Connection> {

@@ -25,17 +25,21 @@ const WORTH_IT = 0.9;
 const MOST_SKIPPED = 64;
 const REPORT_EVERY_MS = 250;
 
+type Stopwatch = Pick<Clock, "elapsedMs">;
+/** For what is timed block by block. The host's clock takes a system call, and ticks in 10 ms. */
+export const stopwatch: Stopwatch = { elapsedMs: () => performance.now() };
+
 /** The sender's side. `Auto` compresses only while both sides wait for the link, and the data shrink. */
 export class Compressor {
   /** The last report of the receiver. To the sender alone, a slow disk there would look like a slow link. */
   receiverWaits: boolean | undefined;
   readonly #mode: Compression;
-  readonly #clock: Clock;
+  readonly #clock: Stopwatch;
   #creditMs = 0;
   #misses = 0;
   #skip = 0;
 
-  constructor(mode: Compression, clock: Clock) {
+  constructor(mode: Compression, clock: Stopwatch) {
     this.#mode = mode;
     this.#clock = clock;
   }
@@ -66,7 +70,7 @@ export class Compressor {
 }
 
 /** The receiver's side. Reports at once, and then whenever the answer changes. @returns a function through which all reads must go */
-export function reportWaiting(clock: Clock, report: (waits: boolean) => void): <T>(read: Promise<T>) => Promise<T> {
+export function reportWaiting(clock: Stopwatch, report: (waits: boolean) => void): <T>(read: Promise<T>) => Promise<T> {
   let [sinceMs, waitedMs, reported] = [clock.elapsedMs(), 0, false];
   report(reported);
   return async (read) => {

@@ -5,40 +5,24 @@ import { ALIVE_EVERY_MS } from "./protocol.ts";
 
 /** One end of a connection, for messages and for a stream of data. */
 export class Connection {
-  readonly #maxMessageBytes: number;
-  #socket: Socket;
-  #reader: FrameReader;
+  readonly reader: FrameReader;
+  readonly #socket: Socket;
 
   /** @param maxMessageBytes of a message from the other side */
   constructor(socket: Socket, maxMessageBytes: number) {
-    this.#maxMessageBytes = maxMessageBytes;
-    this.#socket = socket;
-    this.#reader = this.#readerOf(socket);
+    // Errors come out of reading and writing.
+    this.#socket = socket.on("error", () => {}).setNoDelay(true);
+    this.reader = new FrameReader(socket, maxMessageBytes);
   }
 
-  get reader(): FrameReader {
-    return this.#reader;
+  get isOpen(): boolean {
+    return this.#socket.writable;
   }
 
   get addresses(): { readonly local: string; readonly remote: string } {
     const { localAddress: local, remoteAddress: remote } = this.#socket;
     if (local === undefined || remote === undefined) throw connectionLost("the connection is closed");
     return { local, remote };
-  }
-
-  /** From now on, all goes over this socket. The first one stays open as long, so that the limit of connections still counts it. */
-  goOnWith(socket: Socket): void {
-    const first = this.#socket;
-    socket.once("close", () => first.destroy());
-    this.#socket = socket;
-    this.#reader = this.#readerOf(socket);
-  }
-
-  #readerOf(socket: Socket): FrameReader {
-    // Errors come out of reading and writing.
-    socket.on("error", () => {});
-    socket.setNoDelay(true);
-    return new FrameReader(socket, this.#maxMessageBytes);
   }
 
   async send(value: unknown): Promise<void> {

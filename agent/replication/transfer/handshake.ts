@@ -18,7 +18,12 @@ export const hello = { version: 1, op: "ping", speaks: SPOKEN } as const;
 export function answerToHello(message: unknown): unknown {
   const { version, op, speaks } = (message ?? {}) as Partial<Record<keyof typeof hello, unknown>>;
   if (version !== hello.version || op !== hello.op) return undefined;
-  return speaks === undefined ? "pong" : { speaks: SPOKEN };
+  return speaks === undefined ? "pong" : { speaks: SPOKEN, stays: true };
+}
+
+/** Whether the peer takes further requests over a connection. An older one closes it after the first. */
+export function stays(answer: unknown): boolean {
+  return Object.hasOwn(answer ?? {}, "stays");
 }
 
 /** Whether the peer does not know the hello. Then it has closed the connection after its answer. */

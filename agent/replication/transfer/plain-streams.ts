@@ -1,7 +1,8 @@
 /**
- * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a port and a ticket, and both sides
- * go on there. The port is open only while a ticket is out.
+ * Streams in the clear (`Insecure`). The request and its admission go over TLS as always. Then the receiver names a port and a ticket. The sending
+ * command writes to that port itself. Progress, the end of the stream and the result still go over TLS. The port is open only while a ticket is out.
  */
+
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -9,6 +10,7 @@ import { classify, QuorateError } from "../../../errors.ts";
 import type { Connection } from "./connection.ts";
 import { Listeners } from "./listeners.ts";
 import { number, record, text } from "./schema.ts";
+import { SocketReader } from "./socket-reader.ts";
 
 const TICKET_CHARACTERS = 64;
 const WITHIN_MS = 10_000;
@@ -24,8 +26,8 @@ export class PlainStreams {
     this.#listeners = new Listeners(port, (socket) => this.#accept(socket));
   }
 
-  /** Lets the connection go on in the clear. @throws QuorateError NetworkUnreachable */
-  async invite(connection: Connection): Promise<void> {
+  /** Waits until the sender has come to the port. @throws QuorateError NetworkUnreachable */
+  async invite(connection: Connection): Promise<SocketReader> {
     const ticket = randomBytes(TICKET_CHARACTERS / 2).toString("hex");
     const { promise: came, resolve: take } = Promise.withResolvers<Socket | undefined>();
     const timer = setTimeout(() => take(undefined), WITHIN_MS);
@@ -36,7 +38,7 @@ export class PlainStreams {
       await connection.send({ ok: true, result: { port, ticket } });
       const socket = await came;
       if (socket === undefined) throw closedPort(port, "the sender did not come");
-      connection.goOnWith(socket);
+      return new SocketReader(socket);
     } finally {
       clearTimeout(timer);
       this.#awaited.delete(ticket);
@@ -71,7 +73,7 @@ export async function followInvitation(
   connection: Connection,
   invitation: unknown,
   signal?: AbortSignal,
-): Promise<void> {
+): Promise<Socket> {
   const { port, ticket } = record({ port: number, ticket: text })(invitation, "result");
   const socket = connect({ host: connection.addresses.remote, port });
   try {
@@ -82,8 +84,11 @@ export async function followInvitation(
     socket.destroy();
     throw closedPort(port, classify(error).message);
   }
-  socket.write(ticket);
-  connection.goOnWith(socket);
+  socket
+    .on("error", () => {})
+    .setNoDelay(true)
+    .write(ticket);
+  return socket;
 }
 
 function closedPort(port: number, why: string): QuorateError {

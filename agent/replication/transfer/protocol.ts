@@ -9,6 +9,9 @@ import { boolean, list, number, type Of, only, optional, record, type Schema, te
 export const ALIVE_EVERY_MS = 5_000;
 export const SILENCE_MS = 30_000;
 
+/** A connection waits so long for a further request. */
+export const IDLE_MS = 60_000;
+
 /** Where connections go when nothing else is said. */
 export const DEFAULT_PORT = 8472;
 
@@ -31,7 +34,7 @@ const volume = record({
 const versionRef = record({ id: versionId, name: text });
 const mark = record({ node, id: optional(versionId), also: optional(only(true)) });
 
-/** One connection carries one request. */
+/** A connection carries one request at a time, and ends after one that failed. */
 const REQUESTS = {
   describe: record({ volumes: list(volume) }),
   receive: record({
@@ -46,9 +49,11 @@ const REQUESTS = {
     }),
     marks: optional(list(mark)),
     /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
-    plain: optional(only(true)),
+    bare: optional(only(true)),
     /** Offers to compress it: see `compression.ts`. */
     zstd: optional(only(true)),
+    /** The sender heeds `upTo` of a `Report`. */
+    paced: optional(only(true)),
   }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
@@ -90,6 +95,25 @@ const RESULTS = {
   "set-aside": record({ kept: text }),
   remove: record({}),
 };
+
+/** What a receiver says while a stream runs. */
+const report = record({
+  /** See `compression.ts`. */
+  waits: optional(boolean),
+  /** So many bytes of a stream in the clear have come. */
+  bytes: optional(number),
+  /** The sender is to wait when it has sent so many bytes. Reading slowly is not enough: TCP's buffers take megabytes of each stream. */
+  upTo: optional(number),
+});
+export type Report = Of<typeof report>;
+
+/** Undefined: the message is the answer to the request. */
+export function reportIn(value: unknown): Report | undefined {
+  return Object.hasOwn(value ?? {}, "ok") ? undefined : report(value, "report");
+}
+
+/** So begins the error of a receiver that has no reason of its own. */
+export const SENDER_GAVE_UP = "the sender gave up";
 
 export type Operation = keyof typeof REQUESTS;
 export type Request = {

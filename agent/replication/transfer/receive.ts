@@ -1,15 +1,11 @@
 import type { Writable } from "node:stream";
-import { systemClock } from "../../../clock.ts";
 import { QuorateError } from "../../../errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Arrival, Receiving, ReplicationStorage, StreamOf, VolumeId } from "../../storage/index.ts";
 import { written } from "./batches.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
-import { reportWaiting } from "./compression.ts";
 import type { Connection } from "./connection.ts";
-import { connectionLost } from "./frames.ts";
-import { SILENCE_MS } from "./protocol.ts";
-import type { Limit } from "./rate-limit.ts";
+import type { Incoming } from "./incoming.ts";
 
 export interface ReceiveParts {
   readonly host: Host;
@@ -23,9 +19,7 @@ export interface ReceiveParts {
   readonly signal: AbortSignal;
   /** Asked again before the received data take effect. Throws when they must not. */
   readonly admit: () => Promise<void>;
-  readonly limit?: Limit | undefined;
-  /** The sender has offered to compress. */
-  readonly zstd?: boolean;
+  readonly incoming: Incoming;
 }
 
 /**
@@ -41,8 +35,7 @@ export async function receiveStream({
   arrival,
   signal,
   admit,
-  limit,
-  zstd = false,
+  incoming,
 }: ReceiveParts): Promise<number> {
   const receiving = await storage.receive(volume, stream);
   const { command, args } = receiving.command;
@@ -50,7 +43,10 @@ export async function receiveStream({
   const child = host.spawn(command, args, { stdio: ["pipe", "ignore", "pipe"] });
   const { ended, kill } = watchChild(child);
   const stopped = new AbortController();
-  const onAbort = () => connection.destroy();
+  const onAbort = () => {
+    connection.destroy();
+    void kill();
+  };
   signal.addEventListener("abort", onAbort, { once: true });
   const stopAlive = connection.keepAlive();
   try {
@@ -62,14 +58,7 @@ export async function receiveStream({
       void ended.then((end) => end.code !== 0 && reject(failure(end)));
     });
     failed.catch(() => {});
-    const copied = copy({
-      connection,
-      sink: child.stdin,
-      zstd,
-      stopped: stopped.signal,
-      receiving,
-      limit,
-    }).catch(async (error: unknown) => {
+    const copied = copy(incoming, child.stdin, receiving, stopped.signal).catch(async (error: unknown) => {
       if (error instanceof QuorateError) throw error;
       // If the command stops reading, it reports the reason when it exits.
       throw failure(await withinStall("ending", ended));
@@ -92,61 +81,38 @@ export async function receiveStream({
   }
 }
 
-/**
- * Copies data from the connection to the command until the end of the stream is announced. It begins only after the head of the stream has been
- * checked.
- */
-async function copy({
-  connection,
-  sink,
-  zstd,
-  stopped,
-  receiving,
-  limit,
-}: {
-  connection: Connection;
-  sink: Writable | null;
-  zstd: boolean;
-  stopped: AbortSignal;
-  receiving: Pick<Receiving, "headBytes" | "check" | "checkMore">;
-  limit: Limit | undefined;
-}): Promise<number> {
+/** Copies the stream to the command. It begins only after the head of the stream has been checked. */
+async function copy(
+  incoming: Incoming,
+  sink: Writable | null,
+  receiving: Receiving,
+  stopped: AbortSignal,
+): Promise<number> {
   if (sink === null) throw new QuorateError("InternalError", "the receiving command has no standard input");
-  const timed = reportWaiting(systemClock, (waits) => {
-    if (zstd) connection.send({ waits }).catch(() => {});
-  });
   let head: Buffer | undefined = Buffer.alloc(0);
-  for (let bytes = 0; ; ) {
-    const frame = await timed(connection.reader.next(SILENCE_MS));
-    if (frame.type === "data" && limit) await timed(limit.take(frame.compressedBytes ?? frame.bytes.length, stopped));
+  let bytes = 0;
+  for await (let piece of incoming(stopped)) {
     stopped.throwIfAborted();
-    if (frame.type === "message") throw connectionLost(`the sender gave up: ${reasonIn(frame.value)}`);
-    let piece = frame.type === "end" ? Buffer.alloc(0) : frame.bytes;
     bytes += piece.length;
     if (head !== undefined) {
       head = Buffer.concat([head, piece]);
-      if (head.length < receiving.headBytes && frame.type !== "end") continue;
+      if (head.length < receiving.headBytes) continue;
       receiving.check(head);
-      piece = head;
-      head = undefined;
+      [piece, head] = [head, undefined];
     } else receiving.checkMore?.(piece);
-    if (frame.type === "end") {
-      if (piece.length > 0) sink.write(piece);
-      return bytes;
-    }
     // Fails if the command is gone. No read may come before its end: that would replace checked bytes by others.
     await withinStall("taking the stream", written(sink, piece));
   }
+  if (head !== undefined) {
+    receiving.check(head);
+    sink.write(head);
+  }
+  return bytes;
 }
 
 function receiveFailure(name: string, end: ChildEnd): QuorateError {
   if (end.code !== 0) return childFailure(`receiving ${name}`, end);
   return new QuorateError("CommandFailed", `receiving ${name}: the command ended before the stream did`);
-}
-
-function reasonIn(value: unknown): string {
-  const message = typeof value === "object" && value !== null && "message" in value ? value.message : undefined;
-  return typeof message === "string" ? message : "no reason given";
 }
 
 function aborted(signal: AbortSignal): unknown {

@@ -1,14 +1,14 @@
-import type { ChildProcess } from "node:child_process";
+import type { Socket } from "node:net";
 import type { Clock } from "../../../clock.ts";
-import { QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../errors.ts";
 import type { VolumeStream } from "../target.ts";
-import { Batches } from "./batches.ts";
-import { childFailure, STALL_MS, stalled, watchChild, withinStall } from "./child.ts";
-import { BLOCK_BYTES, type Compression, Compressor } from "./compression.ts";
+import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
+import { BLOCK_BYTES, type Compression, Compressor, stopwatch } from "./compression.ts";
 import type { Connection } from "./connection.ts";
-import { endFrame, protocolError } from "./frames.ts";
-import { refusal, resultIn, SILENCE_MS } from "./protocol.ts";
+import { connectionLost, endFrame, protocolError } from "./frames.ts";
+import { parseResult, type Report, refusal, reportIn, resultIn, SENDER_GAVE_UP, SILENCE_MS } from "./protocol.ts";
 import { type Limit, RateLimit } from "./rate-limit.ts";
+import { SocketReader } from "./socket-reader.ts";
 
 /** Under a limit, a larger burst would delay what shares the link, such as the token of corosync. */
 const LIMITED_BLOCK_BYTES = 64 * 1024;
@@ -24,13 +24,18 @@ export async function sendStream(
   sharedLimit?: Limit,
   compression: Compression = "None",
 ): Promise<number> {
-  const compressor = new Compressor(compression, clock);
-  const child = stream.produce();
+  const compressor = new Compressor(compression, stopwatch);
+  const child = stream.produce("pipe");
   const { ended, kill } = watchChild(child);
+  using output = child.pid === undefined || child.stdout === null ? undefined : new SocketReader(child.stdout);
+  const window = new Window();
   const stopAlive = connection.keepAlive();
   const stopped = new AbortController();
   try {
-    const verdict = finalAnswer(connection, compressor);
+    const verdict = finalAnswer(connection, ({ waits, upTo }) => {
+      if (waits !== undefined) compressor.receiverWaits = waits;
+      if (upTo !== undefined) window.open(upTo);
+    });
     verdict.catch(() => {});
     const sent = produce();
     sent.catch(() => {});
@@ -49,45 +54,94 @@ export async function sendStream(
   async function produce(): Promise<number> {
     const limit = stream.bytesPerSecond === undefined ? undefined : new RateLimit(stream.bytesPerSecond, clock);
     const send = async (onWire: Buffer, isCompressed: boolean) => {
+      await window.take(onWire.length);
       await limit?.take(onWire.length, stopped.signal);
       await sharedLimit?.take(onWire.length, stopped.signal);
       await connection.sendData(onWire, isCompressed);
     };
     let bytes = 0;
-    for await (const block of blocksOf(child, (limit ?? sharedLimit) ? LIMITED_BLOCK_BYTES : BLOCK_BYTES)) {
+    for await (const block of blocksOf(output, (limit ?? sharedLimit) ? LIMITED_BLOCK_BYTES : BLOCK_BYTES)) {
       await compressor.pass(block, send);
       bytes += block.length;
       stream.onBytes?.(block.length);
     }
-    const end = await withinStall("ending the stream", ended);
-    if (end.code !== 0) {
-      const failure = stream.failure(childFailure(`sending ${stream.volume.volume}`, end));
-      await connection.send(refusal(failure)).catch(() => {});
-      throw failure;
-    }
-    await connection.sendFrame(endFrame);
+    await announceEnd(connection, stream, await withinStall("ending the stream", ended));
     return bytes;
   }
 }
 
-/** The child's output. A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it. */
-async function* blocksOf({ stdout }: ChildProcess, mostBytes: number): AsyncGenerator<Buffer> {
-  if (!stdout) return;
-  const batches = new Batches(stdout);
-  for (;;) {
-    const batch = await batches.next(STALL_MS, () => stalled("reading the volume"));
-    if (batch === undefined) return;
-    for (let at = 0; at < batch.length; at += mostBytes) yield batch.subarray(at, at + mostBytes);
+/** As `sendStream`, but the command writes to this socket itself. So it is the receiver that counts the bytes, and notices a stall. */
+export async function sendBare(connection: Connection, stream: VolumeStream, socket: Socket): Promise<number> {
+  if (socket.destroyed)
+    throw await receiverSaid(
+      finalAnswer(connection, () => {}),
+      connectionLost("the connection for the data was closed"),
+    );
+  const { ended, kill } = watchChild(stream.produce(socket));
+  // The socket ends with the command.
+  socket.destroy();
+  const stopAlive = connection.keepAlive();
+  const announced = ended.then((end) => announceEnd(connection, stream, end));
+  let failure: unknown;
+  announced.catch((error: unknown) => (failure = error));
+  let counted = 0;
+  const count = ({ bytes = counted }: Report) => {
+    stream.onBytes?.(bytes - counted);
+    counted = bytes;
+  };
+  try {
+    count({ bytes: parseResult("receive", await finalAnswer(connection, count)) });
+    return counted;
+  } catch (error) {
+    // The command also fails when the receiver does.
+    throw classify(error).message.startsWith(SENDER_GAVE_UP) ? (failure ?? error) : error;
+  } finally {
+    stopAlive();
+    await kill();
   }
 }
 
-async function finalAnswer(connection: Connection, compressor: Compressor): Promise<unknown> {
+/** @throws the failure of the command, which the receiver is told too */
+async function announceEnd(connection: Connection, stream: VolumeStream, end: ChildEnd): Promise<void> {
+  if (end.code === 0) return connection.sendFrame(endFrame);
+  const failure = stream.failure(childFailure(`sending ${stream.volume.volume}`, end));
+  await connection.send(refusal(failure)).catch(() => {});
+  throw failure;
+}
+
+/** Keeps a sender to the `upTo` of its receiver's last report. */
+class Window {
+  #sent = 0;
+  #upTo = Number.POSITIVE_INFINITY;
+  #wake = () => {};
+
+  open(upTo: number): void {
+    this.#upTo = upTo;
+    this.#wake();
+  }
+
+  async take(bytes: number): Promise<void> {
+    while (this.#sent >= this.#upTo) await new Promise<void>((resolve) => (this.#wake = resolve));
+    this.#sent += bytes;
+  }
+}
+
+/** A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it. @param output none: it was not started */
+async function* blocksOf(output: SocketReader | undefined, mostBytes: number): AsyncGenerator<Buffer> {
+  while (output !== undefined) {
+    const piece = await withinStall("reading the volume", output.next());
+    if (piece === undefined) return;
+    for (let at = 0; at < piece.length; at += mostBytes) yield piece.subarray(at, at + mostBytes);
+  }
+}
+
+async function finalAnswer(connection: Connection, onReport: (report: Report) => void): Promise<unknown> {
   for (;;) {
     const frame = await connection.reader.next(SILENCE_MS);
     if (frame.type !== "message") throw protocolError("data to a sender");
-    const { waits } = (frame.value ?? {}) as { waits?: unknown };
-    if (typeof waits !== "boolean") return resultIn(frame.value);
-    compressor.receiverWaits = waits;
+    const report = reportIn(frame.value);
+    if (report === undefined) return resultIn(frame.value);
+    onReport(report);
   }
 }
 

@@ -4,12 +4,12 @@ import { classify, QuorateError } from "../../../errors.ts";
 import type { Logger } from "../../../log.ts";
 import { answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 import { Connection } from "./connection.ts";
-import { MAX_REQUEST_BYTES } from "./frames.ts";
+import { type Frame, MAX_REQUEST_BYTES } from "./frames.ts";
 import { answerToHello, dialectOf } from "./handshake.ts";
 import { peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 import { Listeners } from "./listeners.ts";
 import { PlainStreams } from "./plain-streams.ts";
-import { parseRequest, refusal } from "./protocol.ts";
+import { IDLE_MS, parseRequest, refusal } from "./protocol.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;
@@ -145,24 +145,28 @@ async function serve(
     const peer = peerNode(socket);
     countProven(socket, peer, proven);
     await requireMember(options, peer);
-    const next = async () => {
-      const frame = await connection.reader.next(REQUEST_WITHIN_MS);
-      return frame.type === "message" ? frame.value : undefined;
-    };
-    let message = await next();
+    let message = messageIn(await connection.reader.next(REQUEST_WITHIN_MS));
     const greeting = answerToHello(message);
     if (greeting !== undefined) {
       await connection.send({ ok: true, result: greeting });
-      message = await next();
+      message = messageIn(await connection.reader.next(REQUEST_WITHIN_MS));
     }
-    const dialect = dialectOf(message);
-    const request = parseRequest(dialect.readRequest(message));
-    const result = await answer(request, peer, connection, options, streams);
-    await connection.send({ ok: true, result: dialect.writeResult(request, result) });
+    do {
+      const dialect = dialectOf(message);
+      const request = parseRequest(dialect.readRequest(message));
+      await requireMember(options, peer);
+      const result = await answer(request, peer, connection, options, streams);
+      await connection.send({ ok: true, result: dialect.writeResult(request, result) });
+      message = await connection.reader.next(IDLE_MS).then(messageIn, () => undefined);
+    } while (message !== undefined);
   } catch (error) {
     const { reason, message } = classify(error);
     options.log.warn({ peer: socket.remoteAddress, reason, message }, "a transfer request failed");
     await connection.send(refusal(error)).catch(() => {});
   }
   await connection.finish(FINISH_WITHIN_MS);
+}
+
+function messageIn(frame: Frame): unknown {
+  return frame.type === "message" ? frame.value : undefined;
 }

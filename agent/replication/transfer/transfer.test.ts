@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, afterEach, before, beforeEach, describe, test } from "node:test";
 import { connect } from "node:tls";
+import { systemClock } from "../../../clock.ts";
 import { QuorateError } from "../../../errors.ts";
 import { until } from "../../../kube/testing/until.ts";
 import { type Logger, processLog } from "../../../log.ts";
@@ -18,6 +19,7 @@ import type { Verdict } from "./admission.ts";
 import { TransferClient, type TransferPeer } from "./client.ts";
 import { FrameReader, FrameType, header, MAX_ANSWER_BYTES, MAX_REQUEST_BYTES, messageFrame } from "./frames.ts";
 import type { TlsIdentity } from "./identity.ts";
+import { WINDOW_BYTES } from "./incoming.ts";
 import {
   PROVEN_LIMIT,
   startTransferServer,
@@ -137,7 +139,8 @@ afterEach(() => server.close());
 const clientOf = (identity: TlsIdentity, node = "n2", more: Partial<TransferPeer> = {}) =>
   new TransferClient({ node, addresses: ["127.0.0.1"], port: server.port, identity, ...more });
 const shell = (line: string): Command => ({ command: "sh", args: ["-c", line] });
-const produce = (line: string) => () => localHost().spawn("sh", ["-c", line], { stdio: ["ignore", "pipe", "pipe"] });
+const produce = (line: string) => (output: "pipe" | Socket) =>
+  localHost().spawn("sh", ["-c", line], { stdio: ["ignore", output, "pipe"] });
 const childrenOf = (pattern: string) =>
   readFileSync("/proc/self/task/".concat(String(process.pid), "/children"), "utf8")
     .split(" ")
@@ -150,9 +153,215 @@ const commandOf = (pid: string) => {
   }
 };
 
+for (const isInsecure of [false, true])
+  describe(`a stream ${isInsecure ? "in the clear" : "over TLS"}`, () => {
+    const client = () => clientOf(n1, "n2", { isInsecure });
+
+    test("arrives as it was sent, is announced only when it is whole, and is named by its id", async () => {
+      writeFileSync(
+        join(folder, "in"),
+        Buffer.from(Array.from({ length: 8 * MIB }, (_, i) => (i * 31 + (i >> 8)) & 255)),
+      );
+      storage.receive = shell(`cat > ${folder}/out`);
+      let seen = 0;
+      const bytes = await client().receive({
+        ...sending,
+        step: { from: { id: "41", name: "mine" }, to },
+        produce: produce(`cat ${folder}/in`),
+        onBytes: (n) => (seen += n),
+      });
+      assert.equal(bytes, 8 * MIB);
+      assert.equal(seen, 8 * MIB);
+      assert.ok(readFileSync(join(folder, "in")).equals(readFileSync(join(folder, "out"))));
+      assert.deepEqual(storage.calls, ["begin incremental", "finish incremental 100-0 42"]);
+      assert.deepEqual(
+        storage.wanted,
+        [{ from: "41", to: "42" }],
+        "the stream is checked to be the one that was asked for",
+      );
+    });
+
+    test("an empty stream is a stream", async () => {
+      storage.receive = shell("wc -c | grep -qx 0");
+      assert.equal(await client().receive({ ...sending, produce: produce("true") }), 0);
+    });
+
+    test("its head is checked before anything of it reaches the command, however it comes in pieces", async () => {
+      storage.receive = shell(`cat > ${folder}/checked`);
+      const said = "0123456789abcdefghijklmnopqrstuvwxyz".repeat(2);
+      const slowly = `for c in ${[...said].join(" ")}; do printf %s $c; done`;
+      await client().receive({ ...sending, produce: produce(slowly) });
+      assert.equal(readFileSync(join(folder, "checked"), "utf8"), said);
+      assert.equal(storage.heads.length, 1);
+      assert.ok(
+        (storage.heads[0]?.length ?? 0) >= STREAM_HEAD_BYTES && said.startsWith(storage.heads[0]?.toString() ?? "-"),
+      );
+
+      await client().receive({ ...sending, produce: produce("printf short") });
+      assert.deepEqual([readFileSync(join(folder, "checked"), "utf8"), String(storage.heads[1])], ["short", "short"]);
+
+      storage.refuses = new QuorateError("StreamRefused", "a stream with properties");
+      storage.calls.length = 0;
+      await assert.rejects(client().receive({ ...sending, produce: produce("cat /dev/zero") }), {
+        reason: "StreamRefused",
+      });
+      assert.equal(readFileSync(join(folder, "checked"), "utf8"), "", "the command was given nothing");
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
+
+    test("a receiver that knows the end of the stream from the stream itself may be gone before the end is announced", async () => {
+      storage.receive = shell(`head -c ${MIB} >${folder}/whole`);
+      // The sender goes on for a while after its last byte: so long the end is not announced.
+      const bytes = await client().receive({ ...sending, produce: produce(`head -c ${MIB} /dev/zero; sleep 0.5`) });
+      assert.equal(bytes, MIB);
+      assert.equal(readFileSync(join(folder, "whole")).length, MIB);
+      assert.deepEqual(storage.calls, ["begin full", "finish full 100-0 42"]);
+    });
+
+    test("a receiver that ends well before the stream does has not received it", async () => {
+      storage.receive = shell("head -c 1000 >/dev/null");
+      await assert.rejects(client().receive({ ...sending, produce: produce("cat /dev/zero") }), {
+        reason: "CommandFailed",
+        message: "receiving root: the command ended before the stream did",
+      });
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
+
+    test("waits for a slow receiver instead of filling the memory", async () => {
+      storage.receive = shell("sleep 0.5; cat >/dev/null");
+      const before = process.memoryUsage().rss;
+      await client().receive({ ...sending, produce: produce("head -c 200M /dev/zero") });
+      assert.ok(process.memoryUsage().rss - before < 150 * MIB);
+    });
+
+    test("the receiver's failure is the error that is shown, and ends a sender that has no end", async () => {
+      storage.receive = shell("head -c 1000000 >/dev/null; echo 'cannot receive: no space' >&2; exit 1");
+      await assert.rejects(client().receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
+        reason: "NoSpace",
+        message: /cannot receive: no space/,
+      });
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+      assert.deepEqual(childrenOf("/dev/zero"), []);
+    });
+
+    test("a receiver that fails after the last byte fails the transfer", async () => {
+      storage.receive = shell("cat >/dev/null; exit 3");
+      await assert.rejects(client().receive({ ...sending, produce: produce("echo x") }), {
+        reason: "CommandFailed",
+        message: /exit code 3/,
+      });
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
+
+    test("a sender that fails half way is never taken for the end of the stream", async () => {
+      storage.receive = shell("exec cat >/dev/null");
+      await assert.rejects(
+        client().receive({ ...sending, produce: produce("echo half; echo 'pool went away' >&2; exit 2") }),
+        { message: /pool went away/ },
+      );
+      await server.close();
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
+
+    test("a sender that cannot be started fails the transfer", async () => {
+      storage.receive = shell("exec cat >/dev/null");
+      const produce = () => localHost().spawn("/nonexistent", [], { stdio: ["ignore", "pipe", "pipe"] });
+      await assert.rejects(client().receive({ ...sending, produce }), { message: /not started.*ENOENT/ });
+    });
+
+    test("a receiving command that cannot be started fails the transfer", async () => {
+      storage.receive = { command: "/nonexistent", args: [] };
+      await assert.rejects(client().receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
+        message: /ENOENT/,
+      });
+    });
+
+    test("a killed receiving command is shown as such", async () => {
+      storage.receive = shell("exec sh -c 'kill -9 $$'");
+      await assert.rejects(client().receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
+        message: /SIGKILL/,
+      });
+    });
+
+    test("an abort ends both ends", async () => {
+      storage.receive = shell("exec cat >/dev/null");
+      const abort = new AbortController();
+      const sent = client().receive({
+        ...sending,
+        produce: produce("exec cat /dev/zero"),
+        signal: abort.signal,
+        onBytes: () => abort.abort(),
+      });
+      await assert.rejects(sent, { reason: "Aborted" });
+      await server.close();
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+      assert.deepEqual(childrenOf("cat"), []);
+    });
+
+    test("the receiving node can end it, for the guest is about to start there", async () => {
+      storage.receive = shell("exec cat >/dev/null");
+      let started = () => {};
+      const running = new Promise<void>((resolve) => (started = resolve));
+      const sent = client().receive({ ...sending, produce: produce("exec cat /dev/zero"), onBytes: () => started() });
+      sent.catch(() => {});
+      await running;
+      await server.abortReceives(101);
+      await server.abortReceives(100);
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+      // The sender is another node: it ends when it sees the closed connection, and nobody here waits for that.
+      assert.deepEqual(
+        childrenOf("cat").filter((pid) => !commandOf(pid).includes("/dev/zero")),
+        [],
+      );
+      await assert.rejects(sent, { reason: "ConnectionLost" });
+      assert.deepEqual(childrenOf("cat"), []);
+    });
+
+    test("permission that was withdrawn during the stream keeps it from taking effect", async () => {
+      storage.receive = shell("cat >/dev/null");
+      verdict = async () =>
+        storage.calls.length === 0
+          ? { allowed: true }
+          : { allowed: false, reason: "GuestIsHere", message: "it was recovered to this node" };
+      await assert.rejects(client().receive({ ...sending, produce: produce("echo x") }), { reason: "GuestIsHere" });
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
+  });
+
 describe("a stream", () => {
+  test("is not sent far ahead of the receiver's limit", async () => {
+    let [sent, taken, ahead] = [0, 0, 0];
+    const take = async (bytes: number) => {
+      await systemClock.sleep(5);
+      ahead = Math.max(ahead, sent - taken);
+      taken += bytes;
+    };
+    await server.close();
+    server = await startServer({ sharedLimit: () => ({ take }) });
+    storage.receive = shell("cat >/dev/null");
+    await clientOf(n1, "n2", { compression: "None", isInsecure: true }).receive({
+      ...sending,
+      produce: produce("head -c 8M /dev/zero"),
+      onBytes: (bytes) => (sent += bytes),
+    });
+    assert.ok(taken === 8 * MIB && ahead < 2 * WINDOW_BYTES, `${ahead} bytes ahead`);
+  });
+
+  test("shares a connection with the other calls of its session, and each of them is admitted anew", async () => {
+    storage.receive = shell("cat >/dev/null");
+    const client = clientOf(n1);
+    await client.session(async () => {
+      await client.describe([]);
+      await server.listenOn([]);
+      for (let i = 0; i < 2; i++) assert.equal(await client.receive({ ...sending, produce: produce("echo x") }), 2);
+      members = ["n2"];
+      await assert.rejects(client.describe([]), { reason: "NotAMember" });
+      await assert.rejects(client.describe([]), { reason: "NetworkUnreachable" });
+    });
+  });
+
   for (const isInsecure of [false, true])
-    test(`passes the limits that both sides have for the receiver's address${isInsecure ? ", in the clear too" : ""}`, async () => {
+    test(`passes the limits that both sides have for the receiver's address${isInsecure ? ", an Insecure one too" : ""}`, async () => {
       const taken: Record<string, number> = {};
       const limitOf = (side: string) => (address: string) => ({
         take: async (bytes: number) => {
@@ -168,30 +377,6 @@ describe("a stream", () => {
       assert.deepEqual(taken, { "out 127.0.0.2": MIB, "in 127.0.0.2": MIB });
     });
 
-  test("arrives as it was sent, is announced only when it is whole, and is named by its id", async () => {
-    writeFileSync(
-      join(folder, "in"),
-      Buffer.from(Array.from({ length: 8 * MIB }, (_, i) => (i * 31 + (i >> 8)) & 255)),
-    );
-    storage.receive = shell(`cat > ${folder}/out`);
-    let seen = 0;
-    const bytes = await clientOf(n1).receive({
-      ...sending,
-      step: { from: { id: "41", name: "mine" }, to },
-      produce: produce(`cat ${folder}/in`),
-      onBytes: (n) => (seen += n),
-    });
-    assert.equal(bytes, 8 * MIB);
-    assert.equal(seen, 8 * MIB);
-    assert.ok(readFileSync(join(folder, "in")).equals(readFileSync(join(folder, "out"))));
-    assert.deepEqual(storage.calls, ["begin incremental", "finish incremental 100-0 42"]);
-    assert.deepEqual(
-      storage.wanted,
-      [{ from: "41", to: "42" }],
-      "the stream is checked to be the one that was asked for",
-    );
-  });
-
   test("says of which Guest object it is", async () => {
     storage.receive = shell("cat >/dev/null");
     const guest = "0b3e4f5a-0000-4000-8000-000000000001";
@@ -201,153 +386,6 @@ describe("a stream", () => {
     await assert.rejects(clientOf(n1).receive(of("x tank/y")), { reason: "InvalidName" });
     await assert.rejects(clientOf(n1).receive(of("unknown")), { reason: "GuestNotFound", class: "transient" });
     assert.deepEqual(storage.calls, ["begin full", "finish full 100-0 42"]);
-  });
-
-  test("an empty stream is a stream", async () => {
-    storage.receive = shell("wc -c | grep -qx 0");
-    assert.equal(await clientOf(n1).receive({ ...sending, produce: produce("true") }), 0);
-  });
-
-  test("its head is checked before anything of it reaches the command, however it comes in pieces", async () => {
-    storage.receive = shell(`cat > ${folder}/checked`);
-    const said = "0123456789abcdefghijklmnopqrstuvwxyz".repeat(2);
-    const slowly = `for c in ${[...said].join(" ")}; do printf %s $c; done`;
-    await clientOf(n1).receive({ ...sending, produce: produce(slowly) });
-    assert.equal(readFileSync(join(folder, "checked"), "utf8"), said);
-    assert.equal(storage.heads.length, 1);
-    assert.ok(
-      (storage.heads[0]?.length ?? 0) >= STREAM_HEAD_BYTES && said.startsWith(storage.heads[0]?.toString() ?? "-"),
-    );
-
-    await clientOf(n1).receive({ ...sending, produce: produce("printf short") });
-    assert.deepEqual([readFileSync(join(folder, "checked"), "utf8"), String(storage.heads[1])], ["short", "short"]);
-
-    storage.refuses = new QuorateError("StreamRefused", "a stream with properties");
-    storage.calls.length = 0;
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("cat /dev/zero") }), {
-      reason: "StreamRefused",
-    });
-    assert.equal(readFileSync(join(folder, "checked"), "utf8"), "", "the command was given nothing");
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-  });
-
-  test("a receiver that knows the end of the stream from the stream itself may be gone before the end is announced", async () => {
-    storage.receive = shell(`head -c ${MIB} >${folder}/whole`);
-    // The sender goes on for a while after its last byte: so long the end is not announced.
-    const bytes = await clientOf(n1).receive({ ...sending, produce: produce(`head -c ${MIB} /dev/zero; sleep 0.5`) });
-    assert.equal(bytes, MIB);
-    assert.equal(readFileSync(join(folder, "whole")).length, MIB);
-    assert.deepEqual(storage.calls, ["begin full", "finish full 100-0 42"]);
-  });
-
-  test("a receiver that ends well before the stream does has not received it", async () => {
-    storage.receive = shell("head -c 1000 >/dev/null");
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("cat /dev/zero") }), {
-      reason: "CommandFailed",
-      message: "receiving root: the command ended before the stream did",
-    });
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-  });
-
-  test("waits for a slow receiver instead of filling the memory", async () => {
-    storage.receive = shell("sleep 0.5; cat >/dev/null");
-    const before = process.memoryUsage().rss;
-    await clientOf(n1).receive({ ...sending, produce: produce("head -c 200M /dev/zero") });
-    assert.ok(process.memoryUsage().rss - before < 150 * MIB);
-  });
-
-  test("the receiver's failure is the error that is shown, and ends a sender that has no end", async () => {
-    storage.receive = shell("head -c 1000000 >/dev/null; echo 'cannot receive: no space' >&2; exit 1");
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
-      reason: "NoSpace",
-      message: /cannot receive: no space/,
-    });
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-    assert.deepEqual(childrenOf("/dev/zero"), []);
-  });
-
-  test("a receiver that fails after the last byte fails the transfer", async () => {
-    storage.receive = shell("cat >/dev/null; exit 3");
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("echo x") }), {
-      reason: "CommandFailed",
-      message: /exit code 3/,
-    });
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-  });
-
-  test("a sender that fails half way is never taken for the end of the stream", async () => {
-    storage.receive = shell("exec cat >/dev/null");
-    await assert.rejects(
-      clientOf(n1).receive({ ...sending, produce: produce("echo half; echo 'pool went away' >&2; exit 2") }),
-      { message: /pool went away/ },
-    );
-    await server.close();
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-  });
-
-  test("a sender that cannot be started fails the transfer", async () => {
-    storage.receive = shell("exec cat >/dev/null");
-    const produce = () => localHost().spawn("/nonexistent", [], { stdio: ["ignore", "pipe", "pipe"] });
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce }), { message: /not started.*ENOENT/ });
-  });
-
-  test("a receiving command that cannot be started fails the transfer", async () => {
-    storage.receive = { command: "/nonexistent", args: [] };
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
-      message: /ENOENT/,
-    });
-  });
-
-  test("a killed receiving command is shown as such", async () => {
-    storage.receive = shell("exec sh -c 'kill -9 $$'");
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("exec cat /dev/zero") }), {
-      message: /SIGKILL/,
-    });
-  });
-
-  test("an abort ends both ends", async () => {
-    storage.receive = shell("exec cat >/dev/null");
-    const abort = new AbortController();
-    const sent = clientOf(n1).receive({
-      ...sending,
-      produce: produce("exec cat /dev/zero"),
-      signal: abort.signal,
-      onBytes: () => abort.abort(),
-    });
-    await assert.rejects(sent, { reason: "Aborted" });
-    await server.close();
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-    assert.deepEqual(childrenOf("cat"), []);
-  });
-
-  test("the receiving node can end it, for the guest is about to start there", async () => {
-    storage.receive = shell("exec cat >/dev/null");
-    let started = () => {};
-    const running = new Promise<void>((resolve) => (started = resolve));
-    const sent = clientOf(n1).receive({ ...sending, produce: produce("exec cat /dev/zero"), onBytes: () => started() });
-    sent.catch(() => {});
-    await running;
-    await server.abortReceives(101);
-    await server.abortReceives(100);
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
-    // The sender is another node: it ends when it sees the closed connection, and nobody here waits for that.
-    assert.deepEqual(
-      childrenOf("cat").filter((pid) => !commandOf(pid).includes("/dev/zero")),
-      [],
-    );
-    await assert.rejects(sent, { reason: "ConnectionLost" });
-    assert.deepEqual(childrenOf("cat"), []);
-  });
-
-  test("permission that was withdrawn during the stream keeps it from taking effect", async () => {
-    storage.receive = shell("cat >/dev/null");
-    let asked = 0;
-    verdict = async () =>
-      asked++ === 0
-        ? { allowed: true }
-        : { allowed: false, reason: "GuestIsHere", message: "it was recovered to this node" };
-    await assert.rejects(clientOf(n1).receive({ ...sending, produce: produce("echo x") }), { reason: "GuestIsHere" });
-    assert.deepEqual(storage.calls, ["begin full", "discard"]);
   });
 
   test("a second stream onto the same volume is told to come again", async () => {

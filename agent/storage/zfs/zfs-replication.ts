@@ -91,14 +91,21 @@ export class ZfsReplication implements ReplicationStorage {
       if (holds > 0) await this.#holds.release(job, `${this.#of(id)}@${name}`);
   }
 
-  async discard(id: VolumeId, job: JobId, refs: readonly VersionRef[]): Promise<{ kept: string[] }> {
+  async discard(
+    id: VolumeId,
+    job: JobId,
+    refs: readonly VersionRef[],
+    known?: readonly Version[],
+  ): Promise<{ kept: string[] }> {
     checkedJob(job, id.vmid);
     // All names before the first change: a refusal leaves everything as it was.
     const makers = refs.map((ref) => ({ ...ref, maker: checkedMaker(id, ref.name) }));
-    const versions = await this.#named(
-      id,
-      refs.map(({ name }) => name),
-    );
+    const versions =
+      known ??
+      (await this.#named(
+        id,
+        refs.map(({ name }) => name),
+      ));
     const kept: string[] = [];
     for (const { name, id: guid, maker } of makers) {
       const snapshot = `${this.#of(id)}@${name}`;

@@ -7,6 +7,7 @@ import type { VolumeStream } from "../../target.ts";
 import { Connection } from "../connection.ts";
 import { MAX_ANSWER_BYTES } from "../frames.ts";
 import { TLS_SETTINGS, type TlsIdentity } from "../identity.ts";
+import { framed } from "../incoming.ts";
 import { receiveStream } from "../receive.ts";
 import { sendStream } from "../send.ts";
 
@@ -134,6 +135,7 @@ async function answer(message: unknown, driver: StorageDriver, connection: Conne
         host: localHost(),
         storage,
         connection,
+        incoming: framed(connection, {}, undefined),
         volume,
         stream: { to: request.toGuid, ...(request.fromGuid === undefined ? {} : { from: request.fromGuid }) },
         arrival: { job, guest, marks },

@@ -268,7 +268,7 @@ spec:
                       title: TransferType
                       type: string
                       enum: [Secure, Insecure]
-                      description: "Secure: mutual TLS between the agents. Insecure: in the clear. Default: Cluster.spec.migration.type."
+                      description: "Secure: mutual TLS between the agents. Insecure: in the clear, unless the stream has a limit or compression is Zstd. Default: Cluster.spec.migration.type."
                     network:
                       type: string
                       maxLength: 49

@@ -1,0 +1,70 @@
+/** The two ways in which a stream comes to its receiver. Each piece is overwritten when the next one is asked for. */
+import { withinStall } from "./child.ts";
+import { reportWaiting, stopwatch } from "./compression.ts";
+import type { Connection } from "./connection.ts";
+import { connectionLost, type Frame, protocolError } from "./frames.ts";
+import { type Report, SENDER_GAVE_UP, SILENCE_MS } from "./protocol.ts";
+import type { Limit } from "./rate-limit.ts";
+import type { SocketReader } from "./socket-reader.ts";
+
+/** It ends only when the sender has announced the end. Otherwise it throws a QuorateError. */
+export type Incoming = (stopped: AbortSignal) => AsyncIterable<Buffer>;
+
+/** So far a sender may be ahead of a receiver with a limit. With a round trip of 1 ms, that allows 500 MB/s. */
+export const WINDOW_BYTES = 512 * 1024;
+const PROGRESS_EVERY_MS = 250;
+
+/** In frames, over the connection. @param sender what it has offered in its request */
+export function framed(
+  connection: Connection,
+  sender: { zstd?: true; paced?: true },
+  limit: Limit | undefined,
+): Incoming {
+  return async function* (stopped) {
+    const timed = reportWaiting(stopwatch, (waits) => sender.zstd && report(connection, { waits }));
+    for (let taken = 0; ; ) {
+      if (limit && sender.paced) report(connection, { upTo: taken + WINDOW_BYTES });
+      const frame = await timed(connection.reader.next(SILENCE_MS));
+      if (frame.type !== "data") return requireEnd(frame);
+      const onWire = frame.compressedBytes ?? frame.bytes.length;
+      if (limit) await timed(limit.take(onWire, stopped));
+      taken += onWire;
+      yield frame.bytes;
+    }
+  };
+}
+
+/** Over a socket of its own. The end of that socket proves nothing: the sending command may have failed. */
+export function bare(connection: Connection, socket: SocketReader): Incoming {
+  return async function* () {
+    const end = connection.reader.next(SILENCE_MS).then(requireEnd);
+    let failure: unknown;
+    end.catch((error: unknown) => {
+      failure = error;
+      socket[Symbol.dispose]();
+    });
+    const next = () => socket.next().catch((error: Error) => Promise.reject(failure ?? connectionLost(error.message)));
+    for (let bytes = 0, dueMs = 0; ; ) {
+      const piece = await withinStall("reading the volume on the source", next());
+      if (piece === undefined) return withinStall("ending the stream", end);
+      bytes += piece.length;
+      if (stopwatch.elapsedMs() >= dueMs) {
+        report(connection, { bytes });
+        dueMs = stopwatch.elapsedMs() + PROGRESS_EVERY_MS;
+      }
+      yield piece;
+    }
+  };
+}
+
+function report(connection: Connection, what: Report): void {
+  // The next read notices a lost connection.
+  connection.send(what).catch(() => {});
+}
+
+function requireEnd(frame: Frame): void {
+  if (frame.type === "data") throw protocolError("data beside a stream in the clear");
+  if (frame.type === "end") return;
+  const { message } = (frame.value ?? {}) as { message?: unknown };
+  throw connectionLost(`${SENDER_GAVE_UP}: ${typeof message === "string" ? message : "no reason given"}`);
+}

@@ -1,0 +1,49 @@
+import { Socket, type SocketConstructorOpts } from "node:net";
+import type { Readable } from "node:stream";
+
+const BUFFER_BYTES = 1024 * 1024;
+
+/**
+ * Lets the kernel write what comes over a socket straight into one buffer. That costs less than half of `Batches`, but does not work with TLS. Node
+ * offers it (`onread`) only for a socket that is being made. So a new one takes the handle over.
+ */
+export class SocketReader implements Disposable {
+  readonly #socket: Socket;
+  #piece: Buffer | undefined;
+  #hasEnded = false;
+  #wake = () => {};
+
+  /** @param from a TCP socket, or the output of a child. It must hold no unread bytes, and is of no use afterwards */
+  constructor(from: Readable) {
+    const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+    const callback = (length: number) => {
+      this.#piece = buffer.subarray(0, length);
+      this.#wake();
+      // No read until the next call.
+      return false;
+    };
+    const handle: unknown = Reflect.get(from, "_handle");
+    Reflect.set(from, "_handle", null);
+    from.destroy();
+    this.#socket = new Socket({ handle, onread: { buffer, callback } } as SocketConstructorOpts);
+    this.#socket.on("end", () => (this.#hasEnded = true));
+    for (const event of ["end", "error", "close"]) this.#socket.on(event, () => this.#wake());
+    if (!handle) this.#socket.destroy();
+  }
+
+  /** The next bytes, or undefined at the end. **The next call overwrites them.** One call at a time. @throws the error of the socket */
+  async next(): Promise<Buffer | undefined> {
+    while (this.#piece === undefined && !this.#hasEnded) {
+      if (this.#socket.destroyed) throw this.#socket.errored ?? new Error("closed before its end");
+      this.#socket.resume();
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+    const piece = this.#piece;
+    this.#piece = undefined;
+    return piece;
+  }
+
+  [Symbol.dispose](): void {
+    this.#socket.destroy();
+  }
+}
