@@ -41,3 +41,24 @@ test("a second agent of a host says who is there and begins nothing; it begins w
     child.kill("SIGKILL");
   }
 });
+
+test("an agent looks for guests that stand still, though no API server answers", {
+  skip,
+  timeout: 60_000,
+}, async (t) => {
+  const kubeconfig = JSON.stringify({
+    "current-context": "x",
+    contexts: [{ name: "x", context: { cluster: "x", user: "x" } }],
+    clusters: [{ name: "x", cluster: { server: "https://127.0.0.1:1" } }],
+    users: [{ name: "x", user: { token: "x" } }],
+  });
+  // Without systemd the look fails, and says so.
+  const script = `mount -t tmpfs tmpfs /run && ip link set lo up && echo '${kubeconfig}' >/run/config && exec "$@" 2>&1`;
+  const agent = [process.execPath, "main.ts", "agent", "--node-name", "n1", "--kubeconfig", "/run/config"];
+  const child = spawn("unshare", ["--mount", "--net", "sh", "-c", script, "sh", ...agent], {
+    cwd: `${import.meta.dirname}/..`,
+  });
+  t.after(() => child.kill("SIGKILL"));
+  for await (const line of createInterface({ input: child.stdout })) if (line.includes("paused-guests")) return;
+  assert.fail("the agent has ended");
+});

@@ -7,8 +7,11 @@ import { releaseStartedPages } from "../keeper/index.ts";
 import { type HealthServer, KubeClient, serveHealth, WatchCache } from "../kube/index.ts";
 import { type Logger, processLog } from "../log.ts";
 import { HostAssignment } from "./assignment/index.ts";
+import { Guests } from "./guests/index.ts";
+import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type Host, type HostLock, localHost, ownRelease, podHost, takeHostLock } from "./host/index.ts";
 import { SignInWatch } from "./identity/index.ts";
+import { loop } from "./loop.ts";
 import { NodeAgent, type NodeAgentOptions } from "./node-agent.ts";
 import { isPreparingForShutdown } from "./shutdown/index.ts";
 
@@ -109,6 +112,7 @@ class AgentProcess {
   readonly #host: Host;
   readonly #log: Logger;
   #agent: NodeAgent | undefined;
+  #resuming: Promise<void> | undefined;
 
   constructor(settings: Settings, host: Host, log: Logger) {
     this.#settings = settings;
@@ -148,6 +152,7 @@ class AgentProcess {
     });
     const health = await this.#serveHealth(() => mine.synced);
     const started = setTimeout(() => giveBack(log), STARTED_AFTER_MS);
+    void this.#resumeWithoutAgent(stop);
     await mine.start();
     log.info({ mode, version: ownRelease().version }, "agent started");
     while (!stop.aborted) {
@@ -163,6 +168,16 @@ class AgentProcess {
     await mine.stop();
     await health.close();
     log.info("agent ended; guests, corosync and the keeper run on");
+  }
+
+  /** An agent does this itself. But there is none until the API server has answered. */
+  #resumeWithoutAgent(signal: AbortSignal): Promise<void> {
+    const guests = new Guests({ host: this.#host, storage: () => undefined });
+    const resume = async () => {
+      this.#resuming = this.#agent === undefined ? resumeHeldGuests(guests, this.#log) : undefined;
+      await this.#resuming;
+    };
+    return loop("paused-guests", RESUME_MS, resume, { clock: systemClock, log: this.#log, signal });
   }
 
   /** Serves the cluster of this ClusterNode until the host leaves it. */
@@ -195,6 +210,8 @@ class AgentProcess {
       else void assignment.tell(namespace);
     }, STILL_ASSIGNED_EVERY_MS);
     try {
+      // It would take a hold of the new agent for a forgotten one.
+      await this.#resuming?.catch(() => {});
       await agent.run(AbortSignal.any([stop, ended.signal]));
     } finally {
       clearInterval(watch);

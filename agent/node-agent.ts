@@ -3,6 +3,7 @@ import { classify, QuorateError } from "../errors.ts";
 import type { Logger } from "../log.ts";
 import { StartRefused } from "./guests/index.ts";
 import { NodeLrm, otherMembers, surroundings } from "./ha/index.ts";
+import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { loop } from "./loop.ts";
 import { type NodeParts, nodeParts, type PartsOptions } from "./node-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
@@ -13,7 +14,6 @@ const TICK_MS = 1_000;
 const SLEEP_MS = 250;
 const PRECHECKS_MS = 250;
 const STATUS_MS = 2_000;
-const RESUME_MS = 5_000;
 const LOAD_MS = 10_000;
 const TRANSFER_MS = 5_000;
 /** A host without guests is checked for guests this often. This is shorter than the time after which such an answer is too old. */
@@ -74,7 +74,7 @@ export class NodeAgent {
     const bootId = await this.#options.host.bootId();
     await reset.read();
     // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.
-    await this.#resumeForgotten().catch(() => {});
+    await resumeHeldGuests(this.#parts.drivers, this.#log).catch(() => {});
     await caches.start();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
@@ -112,7 +112,7 @@ export class NodeAgent {
       every(TICK_MS, "caches", async () => caches.catchUp()),
       every(TICK_MS, "fencing", async () => fencing.look()),
       every(TICK_MS, "guests", () => this.#lookAtGuests()),
-      every(RESUME_MS, "paused-guests", () => this.#resumeForgotten()),
+      every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
       every(LOAD_MS, "load", () => load.measure(this.#runningGuests())),
       every(STATUS_MS, "status", () => report.write(bootId)),
@@ -173,11 +173,6 @@ export class NodeAgent {
 
   #runningGuests(): readonly Guest[] {
     return this.#parts.caches.guests().filter(({ metadata }) => this.#parts.guests.running(metadata.name) === true);
-  }
-
-  async #resumeForgotten(): Promise<void> {
-    const resumed = await this.#parts.drivers.resumeForgotten();
-    if (resumed.length > 0) this.#log.warn({ guests: resumed }, "resumed guests left paused or frozen by a snapshot");
   }
 
   async #lookAtGuests(): Promise<void> {

@@ -30,6 +30,8 @@ class PlayedQemu {
   deaf = 0;
   /** Answers to `cont` wait for it. */
   slow: Promise<void> = Promise.resolve();
+  /** Answers to `stop` wait for it. */
+  busy: Promise<void> = Promise.resolve();
   readonly #server: Server;
 
   constructor(folder: string) {
@@ -49,7 +51,10 @@ class PlayedQemu {
 
   async #answer({ execute, id }: { execute: string; id: number }, socket: Socket): Promise<void> {
     if (execute === "stop" || execute === "cont") this.heard.push(execute);
-    if (execute === "stop") this.status = "paused";
+    if (execute === "stop") {
+      await this.busy;
+      this.status = "paused";
+    }
     if (execute === "cont") {
       if (this.deaf > 0) {
         this.deaf -= 1;
@@ -198,6 +203,13 @@ test("a machine that cannot be held gets only an atomic snapshot", async () => {
   assert.match(String(await (await guests.quiesce(web1, "Freeze"))()), /not held: .*io-error/);
 });
 
+test("snapshots between which a machine wakes up are no set", async () => {
+  qemu.status = "suspended";
+  const letGo = await guests.quiesce(web1, "Pause");
+  qemu.status = "running";
+  await assert.rejects(letGo(), { reason: "Locked" });
+});
+
 describe("a guest agent", () => {
   const guest = { ...web1, machine: { agent: true } };
   const held = async (level: "Freeze" | "Pause") => String(await (await guests.quiesce(guest, level))());
@@ -240,6 +252,17 @@ describe("a guest agent", () => {
       assert.deepEqual(qemu.heard, heard);
       await clock.advance(15_000);
     });
+
+  test("is told to thaw after a second, though the monitor does not answer", async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    qemu.busy = promise;
+    const said = held("Pause");
+    await until("the pause is asked for", () => qemu.heard.includes("stop"));
+    await clock.advance(1_000);
+    await until("the thaw", () => qemu.heard.includes("thaw"));
+    resolve();
+    await said;
+  });
 
   test("is told to thaw until it confirms it, also by the next agent", async () => {
     answers.thaw = "null\n";

@@ -46,7 +46,13 @@ export class SnapshotHolds {
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
       endTurn();
-      return async () => undefined;
+      return async () => {
+        if (level === "Freeze" || (await this.#pauses.isLeftAlone(guest))) return undefined;
+        throw new QuorateError(
+          "Locked",
+          `guest "${guest.name}" began to run between its snapshots; they are made again`,
+        );
+      };
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
@@ -80,7 +86,7 @@ export class SnapshotHolds {
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if (this.#turns.isTaken(guestId(key))) return false;
     return this.#turns.run(guestId(key), async () => {
-      const resumed = await this.#pauses.resumeForgotten(key);
+      const resumed = await this.#pauses.resumeForgotten(key).catch(() => false);
       return (await this.#freezes.thaw(key)) || resumed;
     });
   }
@@ -109,13 +115,26 @@ export class SnapshotHolds {
     begins();
     // Set before: a command without an answer may have worked.
     hold.paused = true;
-    await this.#pauses.pause(guest);
+    const answered = new AbortController();
+    // A monitor that does not answer must not keep the guest frozen.
+    if (hold.frozen)
+      this.#clock.sleep(LIMIT_MS, answered.signal).then(
+        () => this.#thaw(guest, hold),
+        () => {},
+      );
+    await this.#pauses.pause(guest).finally(() => answered.abort());
   }
 
   /** In this order, because a paused guest cannot thaw. What fails here is left to `resumeForgotten`. */
-  async #release(key: GuestKey, { paused, frozen, notes }: Hold): Promise<void> {
-    if (paused) await this.#pauses.resume(key);
-    if (!frozen) return;
+  async #release(key: GuestKey, hold: Hold): Promise<void> {
+    try {
+      if (hold.paused) await this.#pauses.resume(key);
+    } finally {
+      if (hold.frozen) await this.#thaw(key, hold);
+    }
+  }
+
+  async #thaw(key: GuestKey, { notes }: Hold): Promise<void> {
     await this.#freezes.thaw(key).catch((error: unknown) => {
       notes.push(`the thaw is repeated until it is confirmed: ${classify(error).message}`);
     });
