@@ -45,10 +45,16 @@ export const UNKNOWN_TIME = 1;
  * The nodes with a copy of a guest, and the time of the newest one there, in milliseconds since the epoch. A job's lastSyncTime would not do: it is
  * about the node that the job copies to now.
  * @param jobs those of the guest
+ * @param volume only copies with this volume count. It may have been added after the last run
  */
-export function copyTimes(jobs: readonly ReplicationJob[], wallMs: number): ReadonlyMap<string, number> {
+export function copyTimes(
+  jobs: readonly ReplicationJob[],
+  wallMs: number,
+  volume?: string,
+): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
-  for (const { nodeName, creationTime } of jobs.flatMap(({ status }) => status?.copies ?? [])) {
+  for (const { nodeName, creationTime, volumeNames } of jobs.flatMap(({ status }) => status?.copies ?? [])) {
+    if (volume !== undefined && volumeNames?.includes(volume) === false) continue;
     const time = isInFuture(creationTime, wallMs) ? UNKNOWN_TIME : Date.parse(creationTime);
     times.set(nodeName, Math.max(times.get(nodeName) ?? 0, time));
   }
@@ -66,17 +72,17 @@ export function dataTimesOf(
   jobs: readonly ReplicationJob[],
   wallMs: number,
 ): (node: string) => number | undefined {
-  const copies = copyTimes(jobs, wallMs);
   const fresh = newVolumes(guest);
   const volumes = (guest.spec.volumes ?? []).map(({ name, storageName, replicate }) => {
     const storage = spec.storages?.find((each) => each.name === storageName);
     const isEverywhere = storage?.shared === true || fresh.has(name);
-    return { name, nodes: storage?.nodeNames, isEverywhere, isCopied: replicate && storage?.type !== "Directory" };
+    const copies = copyTimes(replicate && storage?.type !== "Directory" ? jobs : [], wallMs, name);
+    return { name, nodes: storage?.nodeNames, isEverywhere, copies };
   });
   return (node) => {
     if (volumes.some(({ nodes }) => nodes?.includes(node) === false)) return undefined;
-    const times = volumes.map(({ name, isEverywhere, isCopied }) =>
-      isEverywhere || isNewestOn(node, guest, name) ? Infinity : ((isCopied ? copies.get(node) : undefined) ?? 0),
+    const times = volumes.map(({ name, isEverywhere, copies }) =>
+      isEverywhere || isNewestOn(node, guest, name) ? Infinity : (copies.get(node) ?? 0),
     );
     return Math.min(...times);
   };

@@ -3100,6 +3100,10 @@ export interface ReplicaCopy {
    * Time of the data in that snapshot.
    */
   creationTime: string;
+  /**
+   * The volumes that it has. Absent if an earlier release made it.
+   */
+  volumeNames?: string[];
 }
 
 /**

@@ -3,6 +3,7 @@
  * Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in docs/architecture.md is made of this one.
  */
 import {
+  HOST_OFF_ANNOTATION,
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
@@ -103,7 +104,12 @@ export const WRITERS: readonly Writer[] = [
       ...conditions("Ready", "Member", "AgentReady", "Removable", "AddressDrift", "FencingWorks"),
     ],
   },
-  { kind: "ClusterNode", ...CRM, owns: status("state", "lastTransitionTime", "fence.lastFence") },
+  {
+    kind: "ClusterNode",
+    ...CRM,
+    owns: status("state", "lastTransitionTime", "fence.lastFence"),
+    sets: [annotation(HOST_OFF_ANNOTATION)],
+  },
   { kind: "ClusterNode", manager: MANAGERS.haProof, who: "CRM", owns: status("fence.proofReasons") },
   { kind: "ClusterNode", manager: MANAGERS.haFence, who: "CRM", owns: status("fence.order") },
   { kind: "ClusterNode", ...OWN_AGENT, owns: ["status"] },

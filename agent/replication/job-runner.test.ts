@@ -329,7 +329,9 @@ describe("what the status says of the copies", () => {
     await lab.run();
     const { lastSyncTime, copies, snapshot } = lab.status;
     assert.equal(lastSyncTime, made);
-    assert.deepEqual(copies, [{ nodeName: "n2", snapshotName: snapshot?.name, creationTime: made }]);
+    assert.deepEqual(copies, [
+      { nodeName: "n2", snapshotName: snapshot?.name, creationTime: made, volumeNames: ["root"] },
+    ]);
   });
 
   test("a job that turned round says nothing of the copy on its other end, but where that is", async () => {

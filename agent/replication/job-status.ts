@@ -126,7 +126,15 @@ export function succeeded(
     durationSeconds: Math.round(success.durationSeconds),
     failCount: 0,
     snapshot: { name: success.snapshot, guid: first?.id ?? "", creationTime: rfc3339(dataMs) },
-    copies: [...others, { nodeName: target, snapshotName: success.snapshot, creationTime: rfc3339(dataMs) }],
+    copies: [
+      ...others,
+      {
+        nodeName: target,
+        snapshotName: success.snapshot,
+        creationTime: rfc3339(dataMs),
+        volumeNames: success.volumes.map(({ volume }) => volume),
+      },
+    ],
     ...(first === undefined ? {} : { baseGuid: first.id }),
     lastRun: {
       startTime: rfc3339(times.startedMs),

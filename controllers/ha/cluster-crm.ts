@@ -1,5 +1,6 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
 import type { Clock } from "../../clock.ts";
+import { CLUSTER_NODES } from "../../crds/index.ts";
 import { classify } from "../../errors.ts";
 import { type EventRecorder, histogram, type KubeApi, type Write } from "../../kube/index.ts";
 import type { Logger } from "../../log.ts";
@@ -22,6 +23,7 @@ import { sightOf } from "./readiness.ts";
 import { type OnRecord, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
 import { isAtRest } from "./rest.ts";
+import { withdrawnWords } from "./restored-words.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
   type CrmState,
@@ -198,6 +200,10 @@ export class ClusterCrm {
     const facts = { objects, view, wallMs, settled: this.#isSettled(now) };
     const result = crmStep(before, this.#migrations.steer({ ...facts, state: before }), now, DEFAULT_CRM_PARAMETERS);
     const context = this.#context(objects, view, leadership, now);
+    const { storeWentBack } = result.state;
+    const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
+    // Before it is on record: the next leader would not do this.
+    if (wentBack) await this.#withdrawWords(signal);
     const leasesChanged = await applyCrmEffects(result.effects, objects, context);
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
     await this.#tryAll(fences.writes, signal);
@@ -218,13 +224,19 @@ export class ClusterCrm {
     const moves = this.#migrations.writes(after, result.refused);
     isWritten = (await this.#tryAll(moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
-    const { storeWentBack } = result.state;
-    if (view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since) {
+    if (wentBack) {
       this.#state = undefined; // everything is read anew
       return { leasesChanged: true, quiet: false };
     }
     // This was no full round, so the work of full rounds is still to be done.
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isAtRest(result) };
+  }
+
+  async #withdrawWords(signal: AbortSignal): Promise<void> {
+    const { client, namespace } = this.#options;
+    this.#fences.clear();
+    const { items } = await client.list(CLUSTER_NODES, { namespace, signal });
+    for (const write of withdrawnWords(items)) await execute(client, write, { signal });
   }
 
   #view(objects: ClusterObjects, before: CrmState, sameRound: boolean, now: { elapsedMs: number; wallMs: number }) {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   CLUSTER_NODES,
+  CLUSTERS,
   findCondition,
   GUESTS,
   GUESTS_ANNOTATION,
@@ -10,6 +11,7 @@ import {
   HOST_OFF_ANNOTATION,
   MIGRATIONS,
   nodeLeaseName,
+  STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
 import { LEASES, leaseTerm, releaseLease, takeLease } from "../../kube/index.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
@@ -144,5 +146,73 @@ describe("a forced Migration of a guest under HA", () => {
     await world.apply([{ kind: "HAGroup", metadata: { name: "two" }, spec }]);
     await lose();
     assert.equal(await force(), "TargetNotAllowed n1");
+  });
+});
+
+describe("a forced Migration after other commands", () => {
+  it("does not rest on a word that came out of a backup", async () => {
+    const { world, lose, force, confirmOff, seen } = await cluster();
+    await lose();
+    await confirmOff();
+    // A restore shows this again, whatever n1 has done since.
+    const agentsSay = (more: object) => {
+      for (const node of ["n2", "n3"]) world.annotations.set(node, { [GUESTS_ANNOTATION]: "{}", ...more });
+    };
+    agentsSay({ [STORE_WENT_BACK_ANNOTATION]: "2026-01-01T00:00:05Z" });
+    await world.until(
+      "settled",
+      async () => findCondition(await world.get(CLUSTERS, "lab"), "StoreWentBack")?.status === "False",
+    );
+    agentsSay({});
+    assert.equal((await world.get(CLUSTER_NODES, "n1")).metadata.annotations?.[HOST_OFF_ANNOTATION], undefined);
+    assert.equal(await force(), "SourceNotProvenOff n1");
+    await confirmOff();
+    assert.equal(await seen(), "Starting n3");
+  });
+
+  it("refuses a copy that lacks a volume which came after the last run", async () => {
+    const { world, lose, force } = await cluster();
+    const { spec } = await world.get(GUESTS, "web");
+    const volumes = [...(spec.volumes ?? []), { name: "data", storageName: "tank", size: "1Gi" }];
+    await world.apply([{ kind: "Guest", metadata: { name: "web" }, spec: { ...spec, volumes } }]);
+    const status = { volumes: volumes.map(({ name }) => ({ name })) };
+    await world.client.mergePatch(
+      GUESTS,
+      { namespace, name: "web" },
+      { status },
+      { fieldManager: "test", subresource: "status" },
+    );
+    await lose();
+    assert.equal(await force(), "NoCopy n1");
+  });
+
+  it("does not wait behind a Migration without force", async () => {
+    const { world, lose, force, seen } = await cluster({ maxDataAgeSeconds: 60 });
+    await lose();
+    await world.apply([
+      { kind: "Migration", metadata: { name: "a" }, spec: { guestName: "web", targetNodeName: "n3" } },
+    ]);
+    await world.pass(3);
+    await force();
+    assert.equal(await seen(20), "Arrived n3");
+  });
+
+  it("names a way out when the dead node was removed", async () => {
+    const { world, lose, force, seen, confirmOff } = await cluster();
+    await lose();
+    await confirmOff();
+    await world.client.delete(CLUSTER_NODES, { namespace, name: "n1" });
+    await world.pass(20);
+    assert.equal(await force(), "SourceRemoved n1");
+    const status = { nodeName: "n3" };
+    await world.client.mergePatch(
+      GUESTS,
+      { namespace, name: "web" },
+      { status },
+      { fieldManager: "user", subresource: "status" },
+    );
+    await world.apply([{ kind: "HAResource", metadata: { name: "web" }, spec: {} }]);
+    assert.equal(await seen(), "SourceRemoved n3");
+    assert.equal((await world.get(HA_RESOURCES, "web")).status?.state, "Started");
   });
 });

@@ -107,6 +107,11 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
       `HA recovers no Disabled guest; set HAResource "${name}" to Started or Stopped, and migrate again`,
     );
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
+  if (resource === undefined && named(facts.view.nodes, source) === undefined)
+    return failed(
+      "SourceRemoved",
+      `${source} has no ClusterNode any more, so nobody can confirm that it is off; bind "${name}" to another node by hand, and put it under HA (docs/lose-a-node.md)`,
+    );
   const accepted = waits(
     "Accepted",
     `the age of the copy is accepted, and "${name}" is taken from ${source} once that is off`,

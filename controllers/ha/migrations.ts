@@ -1,4 +1,4 @@
-/** Migrations: moves that people ask for. Each guest has one at a time, in the order of their creation. */
+/** Migrations: moves that people ask for. Each guest has one at a time. */
 import {
   byAge,
   GUESTS,
@@ -105,10 +105,10 @@ export class Migrations {
     });
   }
 
-  /** The open Migrations of each guest: the one that has begun, then the others by age. */
+  /** The open Migrations of each guest: the one that has begun, then those with force, then the others, each by age. The others would wait for a dead node for ever. */
   #queues(objects: ClusterObjects, state: CrmState): Migration[][] {
     const open = objects.migrations.filter((migration) => !isEnded(migration) && !this.#ended.has(uidOf(migration)));
-    const rank = (migration: Migration) => (hasBegun(migration, state) ? 0 : 1);
+    const rank = (migration: Migration) => (hasBegun(migration, state) ? 0 : 2) + (migration.spec.force ? 0 : 1);
     const ordered = open.sort((a, b) => rank(a) - rank(b) || byAge(a, b));
     return [...Map.groupBy(ordered, ({ spec }) => spec.guestName).values()];
   }

@@ -55,6 +55,7 @@ export class FakeCopies {
 
   client(node: string): ReplicationTarget {
     return {
+      session: (work: () => Promise<unknown>) => work(),
       describe: async () => [
         { id: root, exists: this.there.has(node), versions: this.there.get(node) ?? [], replicaOf: "100-0" },
       ],

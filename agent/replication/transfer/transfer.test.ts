@@ -20,6 +20,7 @@ import { TransferClient, type TransferPeer } from "./client.ts";
 import { FrameReader, FrameType, header, MAX_ANSWER_BYTES, MAX_REQUEST_BYTES, messageFrame } from "./frames.ts";
 import type { TlsIdentity } from "./identity.ts";
 import { WINDOW_BYTES } from "./incoming.ts";
+import { RateLimit } from "./rate-limit.ts";
 import {
   PROVEN_LIMIT,
   startTransferServer,
@@ -331,8 +332,9 @@ for (const isInsecure of [false, true])
 describe("a stream", () => {
   test("is not sent far ahead of the receiver's limit", async () => {
     let [sent, taken, ahead] = [0, 0, 0];
+    const limit = new RateLimit(10 * MIB, systemClock);
     const take = async (bytes: number) => {
-      await systemClock.sleep(5);
+      await limit.take(bytes);
       ahead = Math.max(ahead, sent - taken);
       taken += bytes;
     };

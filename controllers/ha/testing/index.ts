@@ -278,7 +278,9 @@ export class CrmWorld {
     ]);
     const how = { fieldManager: "test", subresource: "status" } as const;
     await client.mergePatch(GUESTS, { namespace, name }, { status: { volumes: [{ name: "root" }] } }, how);
-    const copies = [{ nodeName, snapshotName: "s", creationTime: rfc3339(this.clock.wallMs() - ageMs) }];
+    const copies = [
+      { nodeName, snapshotName: "s", creationTime: rfc3339(this.clock.wallMs() - ageMs), volumeNames: ["root"] },
+    ];
     await client.mergePatch(REPLICATION_JOBS, { namespace, name: job }, { status: { copies } }, how);
   }
 

@@ -447,6 +447,14 @@ spec:
                         type: string
                         format: date-time
                         description: Time of the data in that snapshot.
+                      volumeNames:
+                        type: array
+                        maxItems: 16
+                        x-kubernetes-list-type: atomic
+                        description: The volumes that it has. Absent if an earlier release made it.
+                        items:
+                          type: string
+                          maxLength: 63
                 baseGuid:
                   type: string
                   maxLength: 63
