@@ -203,8 +203,8 @@ export class ClusterCrm {
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
     // Before it is on record: the next leader would not do this.
-    if (wentBack) await this.#withdrawWords(signal);
-    const leasesChanged = await applyCrmEffects(result.effects, objects, context);
+    const nodes = wentBack ? await this.#withdrawWords(signal) : objects.nodes;
+    const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context);
     const fences = this.#fenceOrders.follow(objects, view, result.effects, { elapsedMs: now, wallMs });
     await this.#tryAll(fences.writes, signal);
     this.#keep(before, result);
@@ -232,11 +232,13 @@ export class ClusterCrm {
     return { leasesChanged, quiet: !sameRound && isWritten && view.quorate && isAtRest(result) };
   }
 
-  async #withdrawWords(signal: AbortSignal): Promise<void> {
+  /** @returns the nodes afterwards. A status that is written from older ones would bring a proof back */
+  async #withdrawWords(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
     const { client, namespace } = this.#options;
     this.#fences.clear();
-    const { items } = await client.list(CLUSTER_NODES, { namespace, signal });
-    for (const write of withdrawnWords(items)) await execute(client, write, { signal });
+    const read = async () => (await client.list(CLUSTER_NODES, { namespace, signal })).items;
+    for (const write of withdrawnWords(await read())) await execute(client, write, { signal });
+    return read();
   }
 
   #view(objects: ClusterObjects, before: CrmState, sameRound: boolean, now: { elapsedMs: number; wallMs: number }) {

@@ -1,9 +1,10 @@
 /** The two ways in which a stream comes to its receiver. Each piece is overwritten when the next one is asked for. */
+import { setImmediate } from "node:timers/promises";
 import { withinStall } from "./child.ts";
 import { reportWaiting, stopwatch } from "./compression.ts";
 import type { Connection } from "./connection.ts";
 import { connectionLost, type Frame, protocolError } from "./frames.ts";
-import { type Report, SENDER_GAVE_UP, SILENCE_MS } from "./protocol.ts";
+import { ALIVE_EVERY_MS, type Report, SENDER_GAVE_UP, SILENCE_MS } from "./protocol.ts";
 import type { Limit } from "./rate-limit.ts";
 import type { SocketReader } from "./socket-reader.ts";
 
@@ -12,6 +13,7 @@ export type Incoming = (stopped: AbortSignal) => AsyncIterable<Buffer>;
 
 /** So far a sender may be ahead of a receiver with a limit. With a round trip of 1 ms, that allows 500 MB/s. */
 export const WINDOW_BYTES = 512 * 1024;
+const FRAMES_AT_ONCE = 256;
 const PROGRESS_EVERY_MS = 250;
 
 /** In frames, over the connection. @param sender what it has offered in its request */
@@ -22,8 +24,13 @@ export function framed(
 ): Incoming {
   return async function* (stopped) {
     const timed = reportWaiting(stopwatch, (waits) => sender.zstd && report(connection, { waits }));
-    for (let taken = 0; ; ) {
-      if (limit && sender.paced) report(connection, { upTo: taken + WINDOW_BYTES });
+    for (let taken = 0, dueAt = 0, frames = 1; ; frames++) {
+      // Tiny frames must not keep the rest of the agent from its work.
+      if (frames % FRAMES_AT_ONCE === 0) await setImmediate();
+      if (limit && sender.paced && taken >= dueAt) {
+        await withinStall("pacing the sender", connection.send({ upTo: taken + WINDOW_BYTES } satisfies Report));
+        dueAt = taken + WINDOW_BYTES / 4;
+      }
       const frame = await timed(connection.reader.next(SILENCE_MS));
       if (frame.type !== "data") return requireEnd(frame);
       const onWire = frame.compressedBytes ?? frame.bytes.length;
@@ -36,16 +43,26 @@ export function framed(
 
 /** Over a socket of its own. The end of that socket proves nothing: the sending command may have failed. */
 export function bare(connection: Connection, socket: SocketReader): Incoming {
-  return async function* () {
-    const end = connection.reader.next(SILENCE_MS).then(requireEnd);
+  return async function* (stopped) {
     let failure: unknown;
-    end.catch((error: unknown) => {
-      failure = error;
+    const fail = (error: unknown) => {
+      failure ??= error;
       socket[Symbol.dispose]();
-    });
+    };
+    stopped.addEventListener("abort", () => fail(connectionLost("the stream was stopped")));
+    let [isAnnounced, waitsSinceMs] = [false, Number.POSITIVE_INFINITY];
+    const end = connection.reader.next(SILENCE_MS).then(requireEnd);
+    end.then(() => (isAnnounced = true), fail);
+    // The announcement may overtake the last data. Then only their silence shows a cut.
+    using _watch = setInterval(() => {
+      if (isAnnounced && stopwatch.elapsedMs() - waitsSinceMs > SILENCE_MS)
+        fail(connectionLost("the last data did not come"));
+    }, ALIVE_EVERY_MS);
     const next = () => socket.next().catch((error: Error) => Promise.reject(failure ?? connectionLost(error.message)));
     for (let bytes = 0, dueMs = 0; ; ) {
+      waitsSinceMs = stopwatch.elapsedMs();
       const piece = await withinStall("reading the volume on the source", next());
+      waitsSinceMs = Number.POSITIVE_INFINITY;
       if (piece === undefined) return withinStall("ending the stream", end);
       bytes += piece.length;
       if (stopwatch.elapsedMs() >= dueMs) {

@@ -45,6 +45,7 @@ export async function receiveStream({
   const stopped = new AbortController();
   const onAbort = () => {
     connection.destroy();
+    stopped.abort();
     void kill();
   };
   signal.addEventListener("abort", onAbort, { once: true });
@@ -68,6 +69,7 @@ export async function receiveStream({
     const end = await withinStall("writing the end of the stream", ended);
     if (end.code !== 0) throw failure(end);
     await admit();
+    signal.throwIfAborted();
     await receiving.commit(arrival);
     return bytes;
   } catch (error) {

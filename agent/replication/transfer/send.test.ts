@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setImmediate as soon } from "node:timers/promises";
 import { systemClock } from "../../../clock.ts";
 import type { QuorateError } from "../../../errors.ts";
+import type { VolumeStream } from "../target.ts";
 import { STALL_MS } from "./child.ts";
 import type { Connection } from "./connection.ts";
 import { sendStream } from "./send.ts";
@@ -42,4 +43,11 @@ test("a producer that waits for a hung disk, which no kill ends, is a stalled st
   t.mock.timers.tick(STALL_MS);
   await outcome;
   if (left !== undefined) process.kill(left);
+});
+
+test("a receiver that confirms a stream which it holds back is not waited for", { timeout: 20_000 }, async () => {
+  const said = [{ upTo: 0 }, { ok: true, result: 0 }];
+  const hostile = { ...connection, reader: { next: async () => ({ type: "message", value: said.shift() }) } };
+  const stream = { produce: () => spawn("cat", ["/dev/zero"]) } as unknown as VolumeStream;
+  await assert.rejects(sendStream(hostile as unknown as Connection, stream, systemClock), { reason: "ProtocolError" });
 });

@@ -31,6 +31,7 @@ export async function sendStream(
   const window = new Window();
   const stopAlive = connection.keepAlive();
   const stopped = new AbortController();
+  let isWhole = false;
   try {
     const verdict = finalAnswer(connection, ({ waits, upTo }) => {
       if (waits !== undefined) compressor.receiverWaits = waits;
@@ -39,8 +40,11 @@ export async function sendStream(
     verdict.catch(() => {});
     const sent = produce();
     sent.catch(() => {});
+    const confirmed = verdict.then(() =>
+      isWhole ? sent : Promise.reject(protocolError("a confirmation before the end of the stream")),
+    );
     // The receiver's own error comes first: it explains why sending failed.
-    const bytes = await Promise.race([sent, verdict.then(() => sent)]).catch(async (error: unknown) => {
+    const bytes = await Promise.race([sent, confirmed]).catch(async (error: unknown) => {
       throw await receiverSaid(verdict, error);
     });
     await verdict;
@@ -65,6 +69,7 @@ export async function sendStream(
       bytes += block.length;
       stream.onBytes?.(block.length);
     }
+    isWhole = true;
     await announceEnd(connection, stream, await withinStall("ending the stream", ended));
     return bytes;
   }

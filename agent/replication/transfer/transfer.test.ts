@@ -17,6 +17,7 @@ import type { Command, GuestVolume, Receiving, StorageDriver, StreamOf, VolumeRe
 import { STREAM_HEAD_BYTES } from "../../storage/zfs/zfs-stream.ts";
 import type { Verdict } from "./admission.ts";
 import { TransferClient, type TransferPeer } from "./client.ts";
+import { stopwatch } from "./compression.ts";
 import { FrameReader, FrameType, header, MAX_ANSWER_BYTES, MAX_REQUEST_BYTES, messageFrame } from "./frames.ts";
 import type { TlsIdentity } from "./identity.ts";
 import { WINDOW_BYTES } from "./incoming.ts";
@@ -431,6 +432,26 @@ describe("a stream", () => {
     verdict = async () => ({ allowed: false, reason: "NotOwner", message: "" });
     await assert.rejects(send("root"), { reason: "NotOwner" });
   });
+
+  for (const isAborted of [true, false])
+    test(`an Insecure stream whose last data do not come ends ${isAborted ? "by an abort" : "by itself"}, without effect`, {
+      timeout: 30_000,
+    }, async (t) => {
+      storage.receive = shell("head -c 100 >/dev/null");
+      const { promise: exited, resolve } = Promise.withResolvers<unknown>();
+      // The end is announced, but another process keeps the socket open.
+      const leaky = (output: "pipe" | Socket) =>
+        produce("head -c 100 /dev/zero; exec 3<&1; cat <&3 2>&- &")(output).on("close", resolve);
+      const failed = assert.rejects(clientOf(n1, "n2", { isInsecure: true }).receive({ ...sending, produce: leaky }), {
+        reason: "ConnectionLost",
+      });
+      await exited;
+      await until("the command has ended", () => storage.heads.length > 0 && childrenOf("head").length === 0);
+      if (isAborted) await server.abortReceives(100);
+      else t.mock.method(stopwatch, "elapsedMs", () => performance.now() + 60_000);
+      await failed;
+      assert.deepEqual(storage.calls, ["begin full", "discard"]);
+    });
 
   test("a node is reached at the first of its addresses that answers, also after it has moved", async () => {
     const at = (...addresses: string[]) =>
