@@ -69,13 +69,15 @@ const SETTLES_SECONDS = 30;
 /** The long pauses are for what somebody has to repair. A target that is back is tried at once, and what passes by itself within seconds. */
 function retryAt({ lastAttemptTime, failCount, failure = "", targetSince = -Infinity }: Job): number {
   if (lastAttemptTime < targetSince) return Math.min(targetSince, lastAttemptTime + retryDelaySeconds(failCount));
-  if (failure === "NetworkUnreachable" && lastAttemptTime < targetSince + SETTLES_SECONDS)
-    return lastAttemptTime + QUICK_SECONDS;
-  // Nothing tells when a link is back, or an agent that was away for seconds. So the pauses begin short, and double.
-  if (failure === "NetworkUnreachable" || failure === "ConnectionLost")
-    return lastAttemptTime + Math.min(QUICK_SECONDS * 2 ** (failCount - 1), retryDelaySeconds(failCount));
-  const isPassing = PASSING.has(failure) && failCount <= QUICK_TRIES;
-  return lastAttemptTime + (isPassing ? failCount * QUICK_SECONDS : retryDelaySeconds(failCount));
+  const isPassing = PASSING.has(failure);
+  if (!isPassing && failure !== "NetworkUnreachable" && failure !== "ConnectionLost")
+    return lastAttemptTime + retryDelaySeconds(failCount);
+  // Nothing tells when a link is back, or an agent that was away for seconds. So the pauses begin short, and grow.
+  const grown = QUICK_SECONDS * (isPassing && failCount <= QUICK_TRIES ? failCount : 2 ** (failCount - 1));
+  // Failures from before the target's return say nothing about it now. So no pause is longer than it has been back.
+  const backFor = lastAttemptTime - targetSince;
+  const sinceReturn = backFor < SETTLES_SECONDS ? QUICK_SECONDS : backFor;
+  return lastAttemptTime + Math.min(grown, sinceReturn, retryDelaySeconds(failCount));
 }
 
 export function retryDelaySeconds(failCount: number): number {
