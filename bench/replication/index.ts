@@ -41,7 +41,7 @@ async function here(folder: string, contest: Contest): Promise<void> {
 async function inMachine(folder: string, contest: Contest): Promise<void> {
   const secondDisk = `${folder}/program.raw`;
   await makeSecondDisk(`${folder}/program`, secondDisk);
-  const machine = await Machine.start({ name: "bench-replication", purpose: "Storage", secondDisk });
+  const machine = await Machine.start({ name: "bench-replication", purpose: "Bench", secondDisk });
   try {
     await machine.mountSecondDisk();
     // It reports through the console, because asking the machine would take time from what is measured.

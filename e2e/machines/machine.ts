@@ -308,7 +308,7 @@ async function bootFirst(images: MachineImages, purpose: Purpose, booted: string
   try {
     const finished = ["systemctl", "is-system-running", "--wait"];
     await machine.run(finished, { exitCodes: [0, 1], timeoutMs: BOOT_LIMIT_MS });
-    if (purpose === "Storage") await machine.run(["modprobe", "zfs"], { timeoutMs: BOOT_LIMIT_MS });
+    if (purpose !== "Watchdogs") await machine.run(["modprobe", "zfs"], { timeoutMs: BOOT_LIMIT_MS });
     await machine.keep(BOOTED, booted);
   } finally {
     await machine.end();

@@ -4,8 +4,10 @@ import { type MachineImages, SECOND_DISK_BYTES } from "./disk-image.ts";
 
 /** Watchdogs need a clock that stays true when the machine is set back. ZFS asks for the time all the time, so it needs a cheap one. */
 const HARDWARE = {
-  Watchdogs: { mebibytes: 1024, clock: "tsc=unstable clocksource=acpi_pm" },
-  Storage: { mebibytes: 3072, clock: "tsc=reliable" },
+  Watchdogs: { mebibytes: 1024, clock: "tsc=unstable clocksource=acpi_pm", cpu: ["Nehalem"] },
+  Storage: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Nehalem"] },
+  // Each instruction takes a nanosecond, and there are some for AES. Real time would measure the emulator, and what else this machine does.
+  Bench: { mebibytes: 3072, clock: "tsc=reliable", cpu: ["Westmere", "-icount", "shift=0"] },
 };
 
 export type Purpose = keyof typeof HARDWARE;
@@ -23,7 +25,7 @@ interface Layout {
 
 /** The command that runs a machine. */
 export function qemuArguments({ purpose, images, folder, console, secondDisk, state }: Layout): string[] {
-  const { mebibytes, clock } = HARDWARE[purpose];
+  const { mebibytes, clock, cpu } = HARDWARE[purpose];
   const second = secondDisk ?? join(folder, "empty.raw");
   if (!existsSync(second)) {
     writeFileSync(second, "");
@@ -35,7 +37,7 @@ export function qemuArguments({ purpose, images, folder, console, secondDisk, st
   ];
   return [
     ...["qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none"],
-    ...["-M", "q35", "-accel", "tcg,tb-size=256", "-cpu", "Nehalem", "-smp", "1", "-m", String(mebibytes)],
+    ...["-M", "q35", "-accel", "tcg,tb-size=256", "-cpu", ...cpu, "-smp", "1", "-m", String(mebibytes)],
     ...["-rtc", "clock=vm", "-nic", "none", "-device", "virtio-rng-pci"],
     ...["-kernel", images.kernel, "-initrd", images.initrd],
     ...["-append", `console=ttyS0 mitigations=off random.trust_cpu=on ${clock}`],

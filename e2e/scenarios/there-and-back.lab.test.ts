@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { systemClock } from "../../clock.ts";
-import type { RecoveryPoint } from "../../crds/index.ts";
+import type { Guest, RecoveryPoint } from "../../crds/index.ts";
 import { Installed } from "../installed/index.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 import { STORAGES } from "./lab-volume.ts";
@@ -123,6 +123,30 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
       assert.ok((await recordsIn(lab.host("n1"), path)).length > 0);
       await points("discard", name);
     }
+  });
+
+  it("has a neighbour with a guest agent, which a job freezes instead of pausing it", async () => {
+    const { installed } = scene();
+    const { machine, resources } = (await installed.get<Guest>("guest", "web1")).spec;
+    const [name, job] = ["web2", "web2.n1"];
+    const spec = {
+      initialNodeName: "n3",
+      resources,
+      machine: { ...machine, image: "tiny-agent", agent: "Enabled" },
+      volumes: [{ name: "root", storageName: "tank", size: "64Mi" }],
+    };
+    await installed.apply(
+      { kind: "Guest", metadata: { name }, spec },
+      { kind: "HAResource", metadata: { name }, spec: {} },
+    );
+    await installed.untilRunning(name, 120_000);
+    await installed.apply({
+      kind: "ReplicationJob",
+      metadata: { name: job },
+      spec: { guestName: name, targetNodeName: "n1" },
+    });
+    const frozen = async () => /was frozen for \d+ ms/.exec(JSON.stringify(await installed.replicate(job)))?.[0];
+    console.log(await waitFor(frozen, 180_000, "a run after the guest agent has started", { intervalMs: 3_000 }));
   });
 
   it("is replicated off corosync's link, over that when the other is dead, and in networks that are new", async () => {
