@@ -306,14 +306,15 @@ describe("the id of a job", () => {
 });
 
 describe("a job does not wait for nothing", () => {
-  const failed = (lastAttemptTime: string, reason: string, failCount = 1) =>
-    decide(job({ lastAttemptTime, failCount, lastRun: { outcome: "Failed", reason } })).status.nextSyncTime;
+  const later = { wallMs: Date.parse("2026-11-21T01:00:00Z") };
+  const failed = (lastAttemptTime: string, reason: string, failCount = 1, view = {}) =>
+    decide(job({ lastAttemptTime, failCount, lastRun: { outcome: "Failed", reason } }), view).status.nextSyncTime;
 
   test("it is tried at once when its target is back, and again while that does not receive yet", () => {
     assert.equal(failed("2026-11-20T23:59:00Z", "NetworkUnreachable", 9), created);
     assert.equal(failed("2026-11-21T00:00:01Z", "NetworkUnreachable", 10), "2026-11-21T00:00:06Z");
     assert.equal(failed("2026-11-21T00:01:00Z", "NetworkUnreachable", 11), "2026-11-21T00:02:00Z");
-    assert.equal(failed("2026-11-21T01:00:00Z", "NetworkUnreachable", 17), "2026-11-21T01:30:00Z");
+    assert.equal(failed("2026-11-21T01:00:00Z", "NetworkUnreachable", 17, later), "2026-11-21T01:30:00Z");
     assert.equal(failed(created, "TargetNotReady", 7), "2026-11-21T00:00:05Z");
   });
 
@@ -325,7 +326,7 @@ describe("a job does not wait for nothing", () => {
   test("a target that does not know enough yet is waited for in seconds, but not for ever", () => {
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner"), "2026-11-21T00:05:05Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NotOwner", 7), "2026-11-21T00:10:00Z");
-    assert.equal(failed("2026-11-21T01:00:00Z", "NotOwner", 10), "2026-11-21T01:30:00Z");
+    assert.equal(failed("2026-11-21T01:00:00Z", "NotOwner", 10, later), "2026-11-21T01:30:00Z");
     assert.equal(failed("2026-11-21T00:05:00Z", "NoSpace"), "2026-11-21T00:10:00Z");
   });
 
