@@ -59,7 +59,7 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --deltas N       in each round [20]
       --datasets N     of other guests on each side, for the last table [200]
       --snapshots N    that these have together [1000]
-  replication-zfs  the same with syncoid, on the kernel's ZFS in an emulated machine (root; hours, so only when it is named)
+  replication-zfs  the same with syncoid, on the kernel's ZFS in an emulated machine, where a second is 10^9 instructions (root; hours, so only when it is named)
 `;
 
 const { values, positionals } = parseArgs({
