@@ -10,10 +10,12 @@ import { Machine, SECOND_DISK, whyNoMachine } from "./machine.ts";
 
 const skip = whyNoMachine() ?? (process.env.QUORATE_LONG !== "1" && "needs ZFS in the kernel: make test-long");
 
-/** The machine borrows the QEMU that it runs in. */
+/** The machine borrows the QEMU that it runs in. Systemd needs its bus to show that it can confine. */
 const PACK_QEMU = `tar -chf "$1/qemu.tar" /usr/bin/qemu-system-x86_64 /usr/lib/*/qemu/accel-tcg-x86_64.so /usr/share/seabios /usr/share/qemu/*.bin \
-  $(ldd /usr/bin/qemu-system-x86_64 | grep -o '/lib/[^ ]*' | sed s,^,/usr,)`;
-const PLAY = `tar -xf ${SECOND_DISK}/qemu.tar -C / --skip-old-files; ip link set lo up
+  $(ldd /usr/bin/qemu-system-x86_64 | grep -o '/lib/[^ ]*' | sed s,^,/usr,)
+  cd "$1"; apt-get download dbus dbus-bin dbus-daemon dbus-session-bus-common dbus-system-bus-common libdbus-1-3 libexpat1`;
+const PLAY = `dpkg -i ${SECOND_DISK}/*.deb; systemctl daemon-reload; systemctl start dbus
+  tar -xf ${SECOND_DISK}/qemu.tar -C / --skip-old-files; ip link set lo up
   truncate -s 256M /srv/tank; zpool create tank /srv/tank; zfs create tank/n1; zfs create tank/n2
   ${SECOND_DISK}/node ${SECOND_DISK}/lib/play.mjs`;
 
