@@ -23,7 +23,7 @@ async function install(lab: Lab): Promise<Installed> {
     storageName,
     size: name === "root" ? "64Mi" : "4Mi",
   }));
-  const changes: Record<string, object> = { Cluster: { storages: STORAGES }, Guest: { volumes } };
+  const changes: Record<string, object> = { Cluster: { storages: STORAGES }, Guest: { vmid: 100, volumes } };
   await installed.applyExamples((object) => {
     if (object.kind === "ReplicationJob" && object.metadata.name !== JOB) return undefined;
     return object.kind in changes ? { ...object, spec: { ...object.spec, ...changes[object.kind] } } : object;
@@ -117,10 +117,10 @@ describe("a guest on ZFS and btrfs that writes numbered records", { skip }, () =
     await installed.replicate(JOB);
     const said = await installed.plugin("replication", "inspect", JOB);
     assert.equal((await installed.replicate(JOB)).status?.lastRun?.full, false);
-    const shown = [...said.matchAll(/ is (\S+) on n1\n.* discard (\S+)/g)];
-    assert.equal(shown.length, 2, said);
-    for (const [, path = "", name = ""] of shown) {
-      assert.ok((await recordsIn(lab.host("n1"), path)).length > 0);
+    const shown = [...said.matchAll(/volume (\S+) is (\S+) on n1\n.* discard (\S+)/g)];
+    assert.equal(shown.length, Object.keys(VOLUMES).length, said);
+    for (const [, volume = "", path = "", name = ""] of shown) {
+      if (volume in DISKS) assert.ok((await recordsIn(lab.host("n1"), path)).length > 0);
       await points("discard", name);
     }
   });
