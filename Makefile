@@ -34,7 +34,7 @@ test-unit test-api test-host test-lab model: deps
 LONG_SCENARIOS := shared-guest three-guests pages two-hosts grow-and-shrink procedures cold-start forced-move import there-and-back slow-link endurance
 test-long: deps test-storages
 	QUORATE_LONG=1 $(NODE) --test --test-concurrency=1 $(LONG_SCENARIOS:%=e2e/scenarios/%.lab.test.ts) e2e/machines/*.lab.test.ts
-	QUORATE_LONG=1 $(NODE) --test controllers/ha/api-flaps.api.test.ts agent/replication/history.test.ts corosync-conf/corosync-conf.host.test.ts simulator/scenarios.test.ts simulator/conformance.test.ts
+	QUORATE_LONG=1 $(NODE) --test controllers/ha/api-flaps.api.test.ts agent/replication/history.test.ts agent/replication/run.host.test.ts corosync-conf/corosync-conf.host.test.ts simulator/scenarios.test.ts simulator/conformance.test.ts
 
 # Replication on the storages that `make test` leaves out. ZFS in the kernel runs in emulated machines: about an hour for each of its two formats.
 STORAGES ?= btrfs zfs zvol

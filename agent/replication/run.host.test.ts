@@ -360,7 +360,8 @@ describe("the surroundings", { skip }, () => {
     assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
   });
 
-  const [datasets, each] = underTest.name === "zfs" && process.env.QUORATE_LONG === "1" ? [250, 260] : [10, 30];
+  // An emulated machine would need hours to make so many.
+  const [datasets, each] = underTest.name === "zfs-fuse" && process.env.QUORATE_LONG === "1" ? [250, 260] : [10, 30];
   test(
     `what others have in the pool costs nothing: the same commands and output beside ${datasets * each} snapshots`,
     anyZfs,
