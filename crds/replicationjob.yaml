@@ -454,6 +454,7 @@ spec:
                         items:
                           type: string
                           maxLength: 63
+                          description: Name of a volume of the guest.
                 baseGuid:
                   type: string
                   maxLength: 63

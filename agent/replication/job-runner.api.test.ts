@@ -95,7 +95,7 @@ describe("the status of a job on a real API server", { skip }, () => {
     assert.equal(status.state, "Idle");
     assert.equal(status.lastSyncTime, "2026-11-21T00:00:30Z");
     assert.deepEqual(status.copies, [
-      { nodeName: "n2", snapshotName: status.snapshot?.name, creationTime: status.lastSyncTime },
+      { nodeName: "n2", snapshotName: status.snapshot?.name, creationTime: status.lastSyncTime, volumeNames: ["root"] },
     ]);
     assert.match(status.log?.at(-1) ?? "", / is on n2: /);
   });

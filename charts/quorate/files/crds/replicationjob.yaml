@@ -455,6 +455,7 @@ spec:
                         items:
                           type: string
                           maxLength: 63
+                          description: Name of a volume of the guest.
                 baseGuid:
                   type: string
                   maxLength: 63
