@@ -24,15 +24,15 @@ export class Batches {
 
   /**
    * All that came since the last call, or undefined at the end. **The next call overwrites these bytes.** One call at a time.
-   * @throws the error of the stream, or that of `silent` if nothing comes for `silenceMs`
+   * @throws the error of the stream, or one of its own if nothing comes for `silenceMs`
    */
-  async next(silenceMs: number, silent: () => Error): Promise<Buffer | undefined> {
+  async next(silenceMs: number): Promise<Buffer | undefined> {
     const stream = this.#stream;
     while (this.#length === 0) {
       if (stream.readableEnded) return undefined;
       if (stream.destroyed) throw stream.errored ?? new Error("closed before its end");
       const { promise, resolve, reject } = Promise.withResolvers<void>();
-      const timer = setTimeout(() => reject(silent()), silenceMs);
+      const timer = setTimeout(() => reject(new Error(`the other side was silent for ${silenceMs} ms`)), silenceMs);
       this.#wake = resolve;
       await promise;
       clearTimeout(timer);

@@ -108,7 +108,7 @@ export class FrameReader {
     // The beginning of a header must outlast its batch.
     if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
     const batch = await this.#batches
-      .next(silenceMs, () => new Error(`the other side was silent for ${silenceMs} ms`))
+      .next(silenceMs)
       .catch((error: Error) => Promise.reject(connectionLost(error.message)));
     if (batch === undefined) throw connectionLost("the other side closed the connection before it was done");
     this.#pending = this.#pending.length === 0 ? batch : Buffer.concat([this.#pending, batch]);
