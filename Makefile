@@ -33,8 +33,8 @@ test-unit test-api test-host test-lab model: deps
 # All scenarios on real hosts, outages as long as an administrator would call them one, real watchdogs, and every storage: about six hours.
 LONG_SCENARIOS := shared-guest three-guests pages two-hosts grow-and-shrink procedures cold-start forced-move import there-and-back slow-link endurance
 test-long: deps test-storages
-	QUORATE_LONG=1 $(NODE) --test --test-concurrency=1 $(LONG_SCENARIOS:%=e2e/scenarios/%.lab.test.ts) e2e/machines/*.lab.test.ts
-	QUORATE_LONG=1 $(NODE) --test controllers/ha/api-flaps.api.test.ts agent/replication/history.test.ts agent/replication/run.host.test.ts corosync-conf/corosync-conf.host.test.ts simulator/scenarios.test.ts simulator/conformance.test.ts
+	QUORATE_LONG=1 $(NODE) --test --test-concurrency=1 $(LONG_SCENARIOS:%=e2e/scenarios/%.lab.test.ts) lab/machines/*.lab.test.ts
+	QUORATE_LONG=1 $(NODE) --test controllers/ha/api-flaps.api.test.ts agent/replication/history.test.ts agent/replication/run.host.test.ts corosync/conf/corosync-conf.host.test.ts simulator/scenarios.test.ts simulator/conformance.test.ts
 
 # Replication on the storages that `make test` leaves out. ZFS in the kernel runs in emulated machines: about an hour for each of its two formats.
 STORAGES ?= btrfs zfs zvol
@@ -47,7 +47,7 @@ lint: deps
 	node_modules/.bin/tsc --noEmit -p .
 	node_modules/.bin/biome check .
 	$(NODE) node_modules/knip/bin/knip.js --no-progress
-	$(NODE) --test house.test.ts
+	$(NODE) --test e2e/architecture.test.ts
 
 format: deps
 	node_modules/.bin/biome check --write .
@@ -63,11 +63,11 @@ bench: deps
 SEED ?= 1
 search: deps
 	@for chunk in 0 1 2 3 4 5 6 7 8 9; do \
-		$(NODE) main.ts search --faults 10000 --seed $$(($(SEED) * 10 + chunk)) --out build/search || exit 1; \
+		$(NODE) bin/main.ts search --faults 10000 --seed $$(($(SEED) * 10 + chunk)) --out build/search || exit 1; \
 	done
 
 image: deps
-	$(NODE) e2e/image/command.ts
+	$(NODE) image/command.ts
 
 clean:
 	rm -rf build

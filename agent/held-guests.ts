@@ -1,4 +1,4 @@
-import type { Logger } from "../log.ts";
+import type { Logger } from "../lib/log.ts";
 import type { Guests } from "./guests/index.ts";
 
 export const RESUME_MS = 5_000;

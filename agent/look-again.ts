@@ -1,4 +1,4 @@
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../lib/clock.ts";
 
 /** Decides when to check the host again: at once when the wanted state has changed, and only seldom when the host was found to be right. */
 export class LookAgain {

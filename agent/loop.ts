@@ -1,6 +1,6 @@
-import type { Clock } from "../clock.ts";
-import { classify } from "../errors.ts";
-import type { Logger } from "../log.ts";
+import type { Clock } from "../lib/clock.ts";
+import { classify } from "../lib/errors.ts";
+import type { Logger } from "../lib/log.ts";
 
 /** If less than this is left of the pause, the next turn is skipped. */
 const LEAST_PAUSE_MS = 20;

@@ -13,7 +13,14 @@ test("a second agent of a host says who is there and begins nothing; it begins w
   const script = `mount -t tmpfs tmpfs /run && mkdir /run/quorate && echo "process 1, DaemonSet" >/run/quorate/agent.lock &&
     { flock /run/quorate/agent.lock sh -c 'echo held >&2; read _' <&3 & }
     exec "$@"`;
-  const program = [process.execPath, "--disable-warning=ExperimentalWarning", "main.ts", "agent", "--node-name", "n1"];
+  const program = [
+    process.execPath,
+    "--disable-warning=ExperimentalWarning",
+    "bin/main.ts",
+    "agent",
+    "--node-name",
+    "n1",
+  ];
   const child = spawn(
     "unshare",
     ["--mount", "sh", "-c", `exec 3<&0; ${script}`, "sh", ...program, "--kubeconfig", "/nowhere/kubeconfig"],
@@ -54,7 +61,7 @@ test("an agent looks for guests that stand still, though no API server answers",
   });
   // Without systemd the look fails, and says so.
   const script = `mount -t tmpfs tmpfs /run && ip link set lo up && echo '${kubeconfig}' >/run/config && exec "$@" 2>&1`;
-  const agent = [process.execPath, "main.ts", "agent", "--node-name", "n1", "--kubeconfig", "/run/config"];
+  const agent = [process.execPath, "bin/main.ts", "agent", "--node-name", "n1", "--kubeconfig", "/run/config"];
   const child = spawn("unshare", ["--mount", "--net", "sh", "-c", script, "sh", ...agent], {
     cwd: `${import.meta.dirname}/..`,
   });

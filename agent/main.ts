@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 import { parseArgs } from "node:util";
-import { systemClock } from "../clock.ts";
 import { CLUSTER_NODES, type ClusterNode } from "../crds/index.ts";
-import { classify, QuorateError } from "../errors.ts";
 import { releaseStartedPages } from "../keeper/index.ts";
 import { type HealthServer, KubeClient, serveHealth, WatchCache } from "../kube/index.ts";
-import { type Logger, processLog } from "../log.ts";
+import { systemClock } from "../lib/clock.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { HostAssignment } from "./assignment/index.ts";
 import { Guests } from "./guests/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";

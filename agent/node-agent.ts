@@ -1,6 +1,6 @@
 import { CLUSTERS, type Guest } from "../crds/index.ts";
-import { classify, QuorateError } from "../errors.ts";
-import type { Logger } from "../log.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
+import type { Logger } from "../lib/log.ts";
 import { StartRefused } from "./guests/index.ts";
 import { NodeLrm, otherMembers, surroundings } from "./ha/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "../clock.ts";
 import type { KubeClient } from "../kube/index.ts";
-import type { Logger } from "../log.ts";
+import type { Clock } from "../lib/clock.ts";
+import type { Logger } from "../lib/log.ts";
 import type { Host, Release } from "./host/index.ts";
 
 export interface NodeAgentOptions {

@@ -1,5 +1,5 @@
 /** One large cluster at rest, on a real kube-apiserver with played agents: memory of the controllers, writes, and what watchers are sent. */
-import { systemClock } from "../clock.ts";
+
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -13,6 +13,7 @@ import {
   type ResourceType,
 } from "../crds/index.ts";
 import type { KubeClient } from "../kube/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { type AskedRequest, countedBy, isWrite } from "./audit-log.ts";
 import { withPlayedCluster } from "./played-cluster.ts";
 import type { ProcessUse } from "./processes.ts";

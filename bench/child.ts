@@ -1,7 +1,7 @@
 /** Processes of a bench of their own, which answer questions. */
 import { type ChildProcess, fork } from "node:child_process";
 import { openSync } from "node:fs";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 
 interface Question {
   readonly id: number;

@@ -1,9 +1,10 @@
 /** How long a guest is away when its host is lost, for each way to lose it, again and again on the hosts of one lab. */
-import { systemClock } from "../clock.ts";
-import type { Installed } from "../e2e/installed/index.ts";
-import { type Lab, labUp, waitFor } from "../e2e/lab/index.ts";
+
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../e2e/scenarios/shared-guest.ts";
 import { witnessOf } from "../e2e/scenarios/twice.ts";
+import { type Lab, labUp, waitFor } from "../lab/index.ts";
+import type { Installed } from "../lab/installed/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { LOSSES, type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } from "./losses.ts";
 import { machine, number } from "./table.ts";
 

@@ -1,8 +1,8 @@
 /** Measures the cost of an idle cluster on its hosts: processor time, memory and started processes. */
 
-import { systemClock } from "../clock.ts";
-import { Installed } from "../e2e/installed/index.ts";
-import { type Lab, type LabHost, labProcesses, labUp } from "../e2e/lab/index.ts";
+import { type Lab, type LabHost, labProcesses, labUp } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { measure, measureParts, type PartUse } from "./processes.ts";
 import { median } from "./statistics.ts";
 import { machine, megabytes, number, printTable } from "./table.ts";

@@ -1,7 +1,8 @@
 /** Measures how long the Nth host takes to join, and what corosync costs at rest with so many. */
-import { systemClock } from "../clock.ts";
-import { Installed } from "../e2e/installed/index.ts";
-import { labUp } from "../e2e/lab/index.ts";
+
+import { labUp } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { measureCorosync } from "./idle.ts";
 import { median } from "./statistics.ts";
 import { machine, megabytes, number, printTable } from "./table.ts";

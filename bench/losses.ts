@@ -1,6 +1,6 @@
 /** The ways to lose a host, and the table of how long its guest was away: the same for Quorate and for what it is compared with. */
-import type { LabHost } from "../e2e/lab/index.ts";
-import { QuorateError } from "../errors.ts";
+import type { LabHost } from "../lab/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { quantile } from "./statistics.ts";
 import { number, printTable } from "./table.ts";
 

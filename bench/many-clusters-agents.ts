@@ -2,7 +2,7 @@
  * All agents of the bench many-clusters, in one process: they renew Leases, answer commands with Ok, report guests as running, and load what
  * membership publishes. They do not measure load or keep their own watches, as real agents do.
  */
-import { systemClock } from "../clock.ts";
+
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -16,7 +16,6 @@ import {
   nodeLeaseName,
   REPLICATION_JOBS,
 } from "../crds/index.ts";
-import { classify } from "../errors.ts";
 import {
   CONFIG_MAPS,
   createLease,
@@ -29,6 +28,8 @@ import {
   WatchCache,
   WorkQueue,
 } from "../kube/index.ts";
+import { systemClock } from "../lib/clock.ts";
+import { classify } from "../lib/errors.ts";
 import { answerParent } from "./child.ts";
 import {
   answerFrom,

@@ -2,11 +2,11 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { systemClock } from "../clock.ts";
 import { CLUSTERS } from "../crds/index.ts";
-import { type ControlPlane, startControlPlane } from "../e2e/controlplane/index.ts";
-import { QuorateError } from "../errors.ts";
 import { KubeClient } from "../kube/index.ts";
+import { type ControlPlane, startControlPlane } from "../kube/testing/control-plane/index.ts";
+import { systemClock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { BenchChild } from "./child.ts";
 import type { AgentsProgress, Losses } from "./many-clusters-agents.ts";
 import type { OwnUse } from "./many-clusters-controllers.ts";

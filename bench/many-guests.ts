@@ -1,8 +1,9 @@
 /** Many guests by the three policies of the example: what applying them, the removal of a node and edits of policies cost. */
-import { systemClock } from "../clock.ts";
+
 import { EXAMPLE_POLICIES, manyGuests as guestsOfExample } from "../controllers/policies/testing/many-guests.ts";
 import { GUESTS, HA_RESOURCES, type KubeObject, REPLICATION_JOBS, type ResourceType } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
+import { systemClock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { type AskedRequest, countedBy, isWrite, nameOf } from "./audit-log.ts";
 import { nodeNames } from "./many-clusters-objects.ts";
 import { type PlayedCluster, withPlayedCluster } from "./played-cluster.ts";

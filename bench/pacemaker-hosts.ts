@@ -1,8 +1,8 @@
 /** Hosts of a lab with Pacemaker, and SBD without a shared disk, as Debian has them. Nothing of Quorate runs there. */
 import { writeFileSync } from "node:fs";
-import { type Lab, type LabHost, waitFor } from "../e2e/lab/index.ts";
 import { nodeList } from "../e2e/scenarios/lab-corosync.ts";
 import { TICK, writeTickService } from "../e2e/scenarios/tick-service.ts";
+import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 
 export const PACEMAKER_PACKAGES = ["pacemaker", "pacemaker-cli-utils", "sbd"];
 

@@ -1,7 +1,8 @@
 /** As `failover.ts`, with hosts that have Pacemaker and SBD in place of Quorate. */
-import { systemClock } from "../clock.ts";
-import { type Lab, type LabHost, labUp } from "../e2e/lab/index.ts";
+
 import { tickRanTwice, tickStartedOn } from "../e2e/scenarios/tick-service.ts";
+import { type Lab, type LabHost, labUp } from "../lab/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } from "./losses.ts";
 import {
   joinPacemaker,

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { systemClock } from "../clock.ts";
-import { type LocalControlPlane, startLocalControlPlane } from "../e2e/controlplane/index.ts";
 import { KubeClient } from "../kube/index.ts";
+import { type LocalControlPlane, startLocalControlPlane } from "../kube/testing/control-plane/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { AuditLog } from "./audit-log.ts";
 import { BenchChild } from "./child.ts";
 import { installApi, untilSettled } from "./many-clusters.ts";

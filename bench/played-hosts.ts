@@ -6,10 +6,10 @@ import { Guests, GuestWatch, HostMemory, NodeLoad } from "../agent/guests/index.
 import { PlayedDriver } from "../agent/guests/testing/played-driver.ts";
 import type { Host } from "../agent/host/index.ts";
 import { playedJobs } from "../agent/replication/testing/played-jobs.ts";
-import { systemClock } from "../clock.ts";
 import { agentManager, CLUSTER_NODES, type ClusterNodeStatus, GUESTS, REPLICATION_JOBS } from "../crds/index.ts";
 import { KubeClient, WatchCache } from "../kube/index.ts";
-import { processLog } from "../log.ts";
+import { systemClock } from "../lib/clock.ts";
+import { processLog } from "../lib/log.ts";
 import { answerParent } from "./child.ts";
 
 const TICK_MS = 1_000;

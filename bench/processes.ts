@@ -1,7 +1,7 @@
 /** Measures the processes of Quorate on the hosts of a lab. They are processes of this machine, too. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { systemClock } from "../clock.ts";
+import { systemClock } from "../lib/clock.ts";
 
 export interface PartUse {
   readonly part: string;

@@ -1,9 +1,9 @@
 /** `make bench`: measurements as tables. Nothing passes or fails here by how long it took. */
 
 import { parseArgs } from "node:util";
-import { whyNoControlPlane } from "../e2e/controlplane/index.ts";
-import { whyNoLab } from "../e2e/lab/index.ts";
-import { classify, QuorateError } from "../errors.ts";
+import { whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { whyNoLab } from "../lab/index.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
 import { atRest } from "./at-rest.ts";
 import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";

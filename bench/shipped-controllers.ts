@@ -1,8 +1,8 @@
 /** The controllers of a bench as they are released: the bundle of the image, started by its own command. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { openSync } from "node:fs";
-import { installProgram } from "../e2e/image/index.ts";
-import { QuorateError } from "../errors.ts";
+import { installProgram } from "../image/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { type ProcessUse, useOf } from "./processes.ts";
 
 export class ShippedControllers {

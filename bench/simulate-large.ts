@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import { systemClock } from "../clock.ts";
+import { systemClock } from "../lib/clock.ts";
 import type { SimEvent } from "../simulator/recorder.ts";
 import type { ChildResult } from "./simulate-child.ts";
 import { median } from "./statistics.ts";

@@ -1,7 +1,7 @@
 /** From `kubectl apply` to a running guest, and what the idle parts take, on the hosts of a lab that is made for it. */
 import { execa } from "execa";
-import { Installed, NAMESPACE } from "../e2e/installed/index.ts";
-import { type Lab, labProcesses, labUp, waitFor } from "../e2e/lab/index.ts";
+import { type Lab, labProcesses, labUp, waitFor } from "../lab/index.ts";
+import { Installed, NAMESPACE } from "../lab/installed/index.ts";
 import { measureParts } from "./processes.ts";
 import { median, quantile, sum } from "./statistics.ts";
 import { machine, megabytes, number, printTable } from "./table.ts";

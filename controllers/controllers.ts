@@ -1,6 +1,6 @@
-import type { Clock } from "../clock.ts";
 import { EventRecorder, type KubeApi } from "../kube/index.ts";
-import type { Logger } from "../log.ts";
+import type { Clock } from "../lib/clock.ts";
+import type { Logger } from "../lib/log.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { guestsController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";

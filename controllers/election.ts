@@ -1,6 +1,6 @@
-import type { Clock } from "../clock.ts";
 import { type KubeApi, LeaderElection } from "../kube/index.ts";
-import type { Logger } from "../log.ts";
+import type { Clock } from "../lib/clock.ts";
+import type { Logger } from "../lib/log.ts";
 
 /**
  * The default namespace of the Lease for leader election. All installations in a Kubernetes cluster share it: each leader works on all

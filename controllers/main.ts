@@ -1,8 +1,8 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
-import { systemClock } from "../clock.ts";
 import { KubeClient, serveHealth } from "../kube/index.ts";
-import { processLog } from "../log.ts";
+import { systemClock } from "../lib/clock.ts";
+import { processLog } from "../lib/log.ts";
 import { Controllers } from "./controllers.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "./election.ts";
 

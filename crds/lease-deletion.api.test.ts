@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { until } from "../kube/testing/until.ts";
 import { complaint, createNamespaces } from "./testing/index.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, it } from "node:test";
-import { type ControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { until } from "../kube/testing/until.ts";
 import { API_VERSION } from "./index.ts";
 import { NOT_YET, type NotYet, settingOf } from "./not-yet.ts";

@@ -1,7 +1,7 @@
 /**
  * Quantities as Kubernetes writes them ("2Gi", "512Mi", "1500M"), for fields of memory and size.
  */
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 
 const factors: Record<string, number> = {
   "": 1,

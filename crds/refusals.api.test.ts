@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { table } from "./testdata/table.ts";
 import { createNamespaces, startApi, tryRow } from "./testing/index.ts";
 

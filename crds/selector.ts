@@ -1,5 +1,5 @@
 /** Label selectors of Kubernetes, for guests and nodes. One rule for controllers, agents and the plugin. Pure. */
-import { named } from "../named.ts";
+import { named } from "../lib/named.ts";
 
 /** As `LabelSelector` of Kubernetes, and as the fields `…Selector` of this API. */
 export interface Selector {

@@ -4,14 +4,14 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../charts/quorate/testing.ts";
-import { systemClock } from "../clock.ts";
 import { Controllers } from "../controllers/controllers.ts";
 import { FakeAgent, FakeRing, startApi } from "../controllers/membership/testing/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
-import { PLAIN_CLUSTERS, untilClustersAreTaken } from "../e2e/installed/index.ts";
 import { KubeClient } from "../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { until } from "../kube/testing/until.ts";
-import { processLog } from "../log.ts";
+import { PLAIN_CLUSTERS, untilClustersAreTaken } from "../lab/installed/index.ts";
+import { systemClock } from "../lib/clock.ts";
+import { processLog } from "../lib/log.ts";
 import { blocksOf, follow, type Reader, type } from "./testing/page.ts";
 import { PlayedGuests } from "./testing/played-guests.ts";
 

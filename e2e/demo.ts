@@ -6,10 +6,10 @@
  * With two hosts, a third Kubernetes node is no host of the cluster: an outside vote comes from there.
  */
 import { parseArgs } from "node:util";
-import { systemClock } from "../clock.ts";
-import { classify } from "../errors.ts";
-import { Installed } from "./installed/index.ts";
-import { findLab, labUp, tearDown, waitFor } from "./lab/index.ts";
+import { findLab, labUp, tearDown, waitFor } from "../lab/index.ts";
+import { Installed } from "../lab/installed/index.ts";
+import { systemClock } from "../lib/clock.ts";
+import { classify } from "../lib/errors.ts";
 
 const { values } = parseArgs({
   options: { name: { type: "string", default: "demo" }, hosts: { type: "string", default: "3" } },

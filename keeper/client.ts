@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import type {
   ClockReply,
   CmapReply,

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../agent/corosync/testing/ring.ts";
-import { systemClock } from "../clock.ts";
+import { systemClock } from "../lib/clock.ts";
 import { KeeperClient } from "./client.ts";
 
 const CONTACT_MS = 3500;
@@ -83,7 +83,11 @@ async function startKeeper(node: RingNode): Promise<ChildProcess> {
   };
   await node.host.writeFileAtomic("/run/keeper.json", JSON.stringify(config), { mode: 0o600 });
   const namespaces = ["--target", String(node.pid), "--mount", "--uts", "--net", "--ipc"];
-  const program = [process.execPath, "--disable-warning=ExperimentalWarning", join(import.meta.dirname, "../main.ts")];
+  const program = [
+    process.execPath,
+    "--disable-warning=ExperimentalWarning",
+    join(import.meta.dirname, "../bin/main.ts"),
+  ];
   const files = ["--config", "/run/keeper.json", "--state", "/run/keeper-state.json", "--socket", SOCKET];
   return spawn("nsenter", [...namespaces, ...program, "keeper", ...files], { stdio: ["ignore", "ignore", "inherit"] });
 }

@@ -4,7 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 
 /** Beyond its own folder. The keeper must not come to depend on what breaks more often than it. */
-const ALLOWED = ["koffi", "pino", "clock.ts", "log.ts"];
+const ALLOWED = ["koffi", "pino", "lib/clock.ts", "lib/log.ts"];
 
 test("the keeper is small and knows nothing of Kubernetes or the agent", () => {
   const root = join(import.meta.dirname, "..");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parseQuorum } from "../agent/corosync/quorum.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../agent/corosync/testing/ring.ts";
-import { systemClock } from "../clock.ts";
+import { systemClock } from "../lib/clock.ts";
 import { KeeperClient } from "./client.ts";
 import type { StoredState } from "./state-file.ts";
 
@@ -74,7 +74,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
   const state = async () => JSON.parse(String(await node.host.readFile(STATE))) as StoredState;
   function start(): void {
     const namespaces = ["--target", String(node.pid), "--mount", "--uts", "--net", "--ipc"];
-    const main = join(import.meta.dirname, "../main.ts");
+    const main = join(import.meta.dirname, "../bin/main.ts");
     const words = [
       process.execPath,
       "--disable-warning=ExperimentalWarning",

@@ -1,4 +1,4 @@
-import type { Logger } from "../log.ts";
+import type { Logger } from "../lib/log.ts";
 import type { AskCorosync } from "./ask-corosync.ts";
 import type { KeeperConfig } from "./config.ts";
 import type { DescriptorStore } from "./descriptor-store.ts";

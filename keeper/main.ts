@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
-import { systemClock } from "../clock.ts";
-import { processLog } from "../log.ts";
+import { systemClock } from "../lib/clock.ts";
+import { processLog } from "../lib/log.ts";
 import { CorosyncView, cmapReader } from "./ask-corosync.ts";
 import { type KeeperConfig, loadConfig, POLL_MS } from "./config.ts";
 import {

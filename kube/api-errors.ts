@@ -1,4 +1,4 @@
-import { QuorateError, type Reason, type ReasonHeard } from "../errors.ts";
+import { QuorateError, type Reason, type ReasonHeard } from "../lib/errors.ts";
 
 /** The server's refusal, or its silence. `status` is the HTTP status, 0 when there was no answer. */
 export class ApiError extends QuorateError {

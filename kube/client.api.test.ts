@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { Pkcs10CertificateRequestGenerator } from "@peculiar/x509";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
 import { ConflictError, ForbiddenError, InvalidError } from "./api-errors.ts";
 import { KubeClient } from "./client.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, NAMESPACES, SECRETS } from "./core-types.ts";
 import type { KubeObject, ResourceType } from "./resource.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
 
 interface Widget extends KubeObject {

@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../clock.ts";
-import { QuorateError } from "../errors.ts";
-import { type Logger, processLog } from "../log.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { NotFoundError, UnreachableError } from "./api-errors.ts";
 import { type ClientCertificate, type Credentials, findCredentials, type KubeconfigOptions } from "./credentials.ts";
 import { pathOf, type Query, type Subresource } from "./request-path.ts";

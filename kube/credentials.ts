@@ -6,8 +6,8 @@ import { homedir } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
 import { KubeConfig } from "@kubernetes/client-node";
 import { load } from "js-yaml";
-import type { Clock } from "../clock.ts";
-import { QuorateError } from "../errors.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 
 /** Where to connect and as whom, at this moment. */
 export interface Target {

@@ -4,11 +4,11 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { systemClock } from "../clock.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
+import { systemClock } from "../lib/clock.ts";
 import { KubeClient } from "./client.ts";
 import { LEASES } from "./core-types.ts";
 import { leaseHolder } from "./leases.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
 import { timePasses, until } from "./testing/until.ts";
 
 const LEASE_MS = 4_000;
@@ -16,7 +16,7 @@ const LEASE_MS = 4_000;
 /** A candidate in a process of its own. It says when its signal came and went, and acts every 10 ms while it leads. */
 const PROGRAM = `
   import { KubeClient, LeaderElection } from ${JSON.stringify(join(import.meta.dirname, "index.ts"))};
-  import { systemClock } from ${JSON.stringify(join(import.meta.dirname, "../clock.ts"))};
+  import { systemClock } from ${JSON.stringify(join(import.meta.dirname, "../lib/clock.ts"))};
   const [kubeconfig, lease, identity] = process.argv.slice(1);
   const say = (what, more = {}) => process.stdout.write(JSON.stringify({ what, atMs: systemClock.elapsedMs(), ...more }) + "\\n");
   const election = new LeaderElection({

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import fc from "fast-check";
 import { pino } from "pino";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { LeaderElection } from "./election.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 import { LeaseServer, type Link } from "./testing/lease-server.ts";

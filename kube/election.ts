@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { type Clock, systemClock } from "../clock.ts";
-import { classify, QuorateError } from "../errors.ts";
-import { type Logger, processLog } from "../log.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { ConflictError } from "./api-errors.ts";
 import { jittered } from "./backoff.ts";
 import type { KubeApi } from "./client.ts";

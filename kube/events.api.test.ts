@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
 import { KubeClient } from "./client.ts";
 import { EVENTS, NAMESPACES } from "./core-types.ts";
 import { EventRecorder, type Happening } from "./events.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
 import { until } from "./testing/until.ts";
 
 describe("events on a real API server", { skip: whyNoControlPlane() ?? false, timeout: 900_000 }, () => {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { type Clock, systemClock } from "../clock.ts";
-import { classify } from "../errors.ts";
-import { type Logger, processLog } from "../log.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { classify } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { NotFoundError } from "./api-errors.ts";
 import { backoffMs } from "./backoff.ts";
 import type { KubeApi } from "./client.ts";

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, it } from "node:test";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
 import { ConflictError } from "./api-errors.ts";
 import { KubeClient } from "./client.ts";
 import { LEASES } from "./core-types.ts";
@@ -14,6 +13,7 @@ import {
   renewLease,
   takeLease,
 } from "./leases.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
 
 describe("a Lease on a real API server", { skip: whyNoControlPlane() ?? false, timeout: 900_000 }, () => {
   let controlPlane: ControlPlane;

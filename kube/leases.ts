@@ -1,5 +1,5 @@
-import { type Clock, systemClock } from "../clock.ts";
-import { QuorateError } from "../errors.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { ConflictError } from "./api-errors.ts";
 import type { CallOptions, KubeApi } from "./client.ts";
 import { LEASES, type Lease } from "./core-types.ts";

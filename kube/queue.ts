@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../clock.ts";
-import { classify, type ErrorClass, type QuorateError } from "../errors.ts";
-import { type Logger, processLog } from "../log.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { classify, type ErrorClass, type QuorateError } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { type BackoffLimits, backoffMs } from "./backoff.ts";
 import { counter, gauge, histogram } from "./metrics.ts";
 

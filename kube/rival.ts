@@ -1,4 +1,4 @@
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../lib/clock.ts";
 import type { Lease } from "./core-types.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 

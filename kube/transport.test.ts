@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Writable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { pino } from "pino";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { ConflictError, ForbiddenError, InvalidError, NotFoundError, UnreachableError } from "./api-errors.ts";
 import { KubeClient } from "./client.ts";
 import { CONFIG_MAPS } from "./core-types.ts";

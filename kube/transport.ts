@@ -1,8 +1,8 @@
 import http from "node:http";
 import https from "node:https";
-import type { Clock } from "../clock.ts";
-import { QuorateError } from "../errors.ts";
-import type { Logger } from "../log.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
+import type { Logger } from "../lib/log.ts";
 import { errorOfAnswer, UnreachableError } from "./api-errors.ts";
 import { type Credentials, dropIdle, type Target } from "./credentials.ts";
 import { counter, histogram } from "./metrics.ts";

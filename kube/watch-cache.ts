@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../clock.ts";
-import { classify, QuorateError } from "../errors.ts";
-import { type Logger, processLog } from "../log.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
+import { type Logger, processLog } from "../lib/log.ts";
 import { ApiError, GoneError } from "./api-errors.ts";
 import { backoffMs, jittered } from "./backoff.ts";
 import type { KubeApi } from "./client.ts";

@@ -1,7 +1,7 @@
-import { WRITTEN_BY_QUORATE } from "../corosync-conf/index.ts";
+import { WRITTEN_BY_QUORATE } from "../corosync/conf/index.ts";
 import { ADOPT_ANNOTATION, ADOPTED, beginAnew, CLUSTER_NODES, CLUSTERS, findCondition, GUESTS } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { notFound } from "./failures.ts";
 
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;

@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { execa } from "execa";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import type { BundleFile } from "./support-bundle.ts";
 
 const ARCHIVE = /\.(tar\.gz|tgz)$/;

@@ -22,8 +22,8 @@ import {
   resolveRule,
   theCluster,
 } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { CONFIG_MAPS, EVENTS, type Event, ForbiddenError, type KubeApi, LEASES, type Lease } from "../kube/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 
 /** All objects of one cluster, read at one moment. The input of the rendering functions. */
 export interface ClusterView {

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { dump } from "js-yaml";
-import { type Clock, systemClock } from "../clock.ts";
+import { type Clock, systemClock } from "../lib/clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
 import { palette, wantsColour } from "./palette.ts";
 import type { Look } from "./show-status.ts";

@@ -1,7 +1,7 @@
-import type { Clock } from "../clock.ts";
 import { CLUSTER_NODES, HOST_OFF_ANNOTATION, nodeLeaseName } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { type KubeApi, LEASES, leaseTerm } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { notFound } from "./failures.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { KubeClient } from "../kube/index.ts";
-import { processLog } from "../log.ts";
+import { processLog } from "../lib/log.ts";
 
 /** The flags that kubectl has too, with the same names and meaning. */
 export interface ConnectionFlags {

@@ -1,6 +1,6 @@
 import { DATA_LOSS_ANNOTATION, findCondition, HA_RESOURCES } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { notFound } from "./failures.ts";
 
 type Api = Pick<KubeApi, "get" | "mergePatch">;

@@ -1,5 +1,5 @@
-import { type ErrorClass, QuorateError } from "../errors.ts";
 import { ForbiddenError, UnreachableError } from "../kube/index.ts";
+import { type ErrorClass, QuorateError } from "../lib/errors.ts";
 
 /**
  * Exit codes, after sysexits where there is one. `noRecord`: there is nothing to prove. `interrupted`: as shells show a program that ended by

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { CLUSTER_NODES, type ClusterNode, HA_RESOURCES, type HAResource } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { EVENTS, type Event, type KubeObject, type ResourceType } from "../kube/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { drawSvg } from "../timeline/index.ts";
 import { readEvents } from "./cluster-view.ts";
 import { type Format, formatOption, print, show, withConnection } from "./command-line.ts";

@@ -1,4 +1,3 @@
-import type { Clock } from "../clock.ts";
 import {
   CLUSTER_NODES,
   type ClusterNode,
@@ -8,8 +7,9 @@ import {
   HA_RESOURCES,
   nodeLeaseName,
 } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { type KubeApi, LEASES, leaseHolder, leaseTerm, rfc3339 } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { notFound, usageError } from "./failures.ts";
 
 type Api = Pick<KubeApi, "get" | "list" | "mergePatch">;

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import type { Cluster, ClusterNode, RequiredPort } from "../crds/index.ts";
-import { familyOf, isInNetwork } from "../networks.ts";
+import { familyOf, isInNetwork } from "../lib/networks.ts";
 
 export interface FirewallInput {
   readonly cluster: Cluster;

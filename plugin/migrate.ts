@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import type { Clock } from "../clock.ts";
 import { CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { duration, progressText } from "./age.ts";
 import { notFound } from "./failures.ts";
 import type { Printer } from "./printer.ts";

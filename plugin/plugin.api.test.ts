@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import type { ClusterNode } from "../crds/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../e2e/controlplane/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { savedObjects } from "./saved-objects.ts";
 import { agoOf, labDrafts, lease, NAMESPACE } from "./testing/lab.ts";
 

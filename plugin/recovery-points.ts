@@ -1,4 +1,3 @@
-import type { Clock } from "../clock.ts";
 import {
   CLUSTER_NODES,
   findCondition,
@@ -10,9 +9,10 @@ import {
   type RecoveryPointSpec,
   type ReplicationJob,
 } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
 import { rfc3339 } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { notFound } from "./failures.ts";
 
 export interface PointAt {

@@ -1,7 +1,7 @@
-import type { Clock } from "../clock.ts";
 import { REPLICATION_JOBS, type ReplicationJob } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import type { KubeApi } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { progressText } from "./age.ts";
 import { notFound } from "./failures.ts";
 import type { Printer } from "./printer.ts";

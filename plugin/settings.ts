@@ -1,7 +1,7 @@
-import type { Clock } from "../clock.ts";
 import { CLUSTER_NODES, CLUSTERS, type Cluster, type DisarmMode, findCondition, HA_RESOURCES } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { type KubeApi, NotFoundError } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { findCluster } from "./cluster-view.ts";
 import { notFound } from "./failures.ts";
 

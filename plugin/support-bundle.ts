@@ -1,5 +1,4 @@
 import { dump } from "js-yaml";
-import type { Clock } from "../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -13,7 +12,6 @@ import {
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
 } from "../crds/index.ts";
-import { classify } from "../errors.ts";
 import {
   CONFIG_MAPS,
   EVENTS,
@@ -25,6 +23,8 @@ import {
   type Pod,
   type ResourceType,
 } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
+import { classify } from "../lib/errors.ts";
 import { readCluster } from "./cluster-view.ts";
 import { palette } from "./palette.ts";
 import { redactObject, redactText } from "./redact.ts";

@@ -1,8 +1,8 @@
 import { Controllers } from "../controllers/controllers.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "../controllers/election.ts";
-import { classify } from "../errors.ts";
 import type { LeaderElection } from "../kube/index.ts";
-import type { Logger } from "../log.ts";
+import { classify } from "../lib/errors.ts";
+import type { Logger } from "../lib/log.ts";
 import { ApiLink } from "./api/api-link.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import { Process } from "./process.ts";

@@ -3,8 +3,8 @@
  * part and its surroundings, so the shipped parts stay unchanged. A search that misses one of these defects would also miss new ones.
  */
 import { CLUSTER_NODES, CRM_HOLDER, HA_RESOURCES, type HAResource, nodeOfLease } from "../crds/index.ts";
-import { QuorateError } from "../errors.ts";
 import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } from "../kube/index.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { type Change, changed, withReport } from "./defect-objects.ts";
 import { RESTORED_DEFECTS } from "./safety-defects.ts";
 import { type Seams, through } from "./seams.ts";

@@ -1,5 +1,5 @@
 /** Operations of a scenario that change hosts, their processes or their network. */
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import { administer } from "./administration.ts";
 import type { Op } from "./scenario.ts";
 import type { Stage } from "./stage.ts";

@@ -1,5 +1,5 @@
 /** Operations of a scenario that change only objects, the same in both worlds. The worlds handle those that change hosts themselves. */
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 import type { Guests } from "./guests.ts";
 import type { Op, Want } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";

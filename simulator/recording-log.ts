@@ -1,5 +1,5 @@
-import { classify } from "../errors.ts";
-import type { Logger } from "../log.ts";
+import { classify } from "../lib/errors.ts";
+import type { Logger } from "../lib/log.ts";
 import type { Recorder } from "./recorder.ts";
 
 type Said = Readonly<Record<string, unknown>>;

@@ -3,7 +3,7 @@
  * and given defaults, so that the worlds never ask whether a field is there.
  */
 import { readFileSync } from "node:fs";
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../lib/errors.ts";
 
 export type Want = "started" | "stopped" | "disabled" | "ignored";
 

@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { systemClock } from "../clock.ts";
-import { classify, QuorateError } from "../errors.ts";
+import { systemClock } from "../lib/clock.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
 import { DEFECTS, defectNamed } from "./defects.ts";
 import { type Found, type Progress, type SearchResult, search } from "./search.ts";
 

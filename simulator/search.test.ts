@@ -56,7 +56,7 @@ test("a world is the same for the same seed and another for another", () => {
 test("the command says what it found, writes it down and exits accordingly", () => {
   const out = mkdtempSync(join(tmpdir(), "quorate-search-"));
   const quorate = (...args: string[]) =>
-    spawnSync(process.execPath, ["--disable-warning=ExperimentalWarning", "main.ts", ...args], {
+    spawnSync(process.execPath, ["--disable-warning=ExperimentalWarning", "bin/main.ts", ...args], {
       cwd: join(import.meta.dirname, ".."),
       encoding: "utf8",
       timeout: 300_000,

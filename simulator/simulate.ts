@@ -1,7 +1,7 @@
 /** `quorate simulate FILE`: a scenario in virtual time, one JSON event a line on standard output. */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { classify, QuorateError } from "../errors.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
 import type { SimEvent } from "./recorder.ts";
 import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";

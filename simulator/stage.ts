@@ -1,5 +1,5 @@
-import type { Clock } from "../clock.ts";
 import type { KubeApi } from "../kube/index.ts";
+import type { Clock } from "../lib/clock.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";

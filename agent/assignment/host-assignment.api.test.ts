@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
 import { agentClient } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import { CLUSTER_NODES, type ClusterNode, nodeLeaseName } from "../../crds/index.ts";
 import { createNamespaces, startApi } from "../../crds/testing/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { KubeClient, LEASES } from "../../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { HostAssignment } from "./host-assignment.ts";
 
 const skip = whyNoControlPlane() ?? false;

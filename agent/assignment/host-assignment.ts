@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   byAge,
   CLUSTER_NAMESPACE_LABEL,
@@ -10,9 +9,10 @@ import {
   HOST_ASSIGNED,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { applyStatus, executeApply, identityOf, type KubeApi, LEASES, NODES, rfc3339 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { assignHost, type Refusal } from "./assign.ts";
 
 export interface HostAssignmentOptions {

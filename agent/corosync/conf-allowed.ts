@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
-import { TUNABLE } from "../../corosync-conf/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { TUNABLE } from "../../corosync/conf/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /** An allowed section: its settings, its subsections, and its required entries. */
 interface Shape {

@@ -1,5 +1,5 @@
-import { describeConf, readConf } from "../../corosync-conf/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { describeConf, readConf } from "../../corosync/conf/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 
 /** The values of a corosync.conf that are checked before it is written. */
 export interface ConfSummary {

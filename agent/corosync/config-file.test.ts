@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { describe, test } from "node:test";
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { CommandError } from "../host/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { AUTHKEY_PATH, applyConfig, BACKUP_PATH, CONF_PATH, type WantedConfig } from "./config-file.ts";

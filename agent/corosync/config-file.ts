@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../../clock.ts";
-import { describeConf, readConf } from "../../corosync-conf/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { describeConf, readConf } from "../../corosync/conf/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import { cmapNodeIds, cmapNumber, parseCmap } from "./cmap.ts";
 import { requireAllowedConf } from "./conf-allowed.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
-import { classify } from "../../errors.ts";
 import { KeeperClient, type QuorumReply, SOCKET_PATH } from "../../keeper/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 import { type CorosyncMaps, readMaps } from "./status.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { processLog } from "../../log.ts";
+import { processLog } from "../../lib/log.ts";
 import { applyConfig, BACKUP_PATH, CONF_PATH } from "./config-file.ts";
 import { type Quorum, readQuorum } from "./quorum.ts";
 import { QuorumWatch } from "./quorum-watch.ts";

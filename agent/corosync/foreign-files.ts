@@ -1,5 +1,5 @@
-import { type ConfDescription, describeConf, type Entry, readConf, writeConf } from "../../corosync-conf/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { type ConfDescription, describeConf, type Entry, readConf, writeConf } from "../../corosync/conf/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import { parseCmap } from "./cmap.ts";
 

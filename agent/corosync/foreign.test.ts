@@ -7,7 +7,7 @@ import { FakeHost } from "../host/testing/fake-host.ts";
 import { AUTHKEY_PATH, applyConfig, CONF_PATH, type WantedConfig } from "./config-file.ts";
 import { CMAP, QUORATE, sampleConf } from "./testing/recorded.ts";
 
-const FILES = join(import.meta.dirname, "../../corosync-conf/testdata");
+const FILES = join(import.meta.dirname, "../../corosync/conf/testdata");
 const text = (name: string) => readFileSync(join(FILES, `${name}.conf`), "utf8");
 const EMPTY = ["empty", "only-comments", "example-of-debian", "example-of-corosync"];
 const FOREIGN = readdirSync(FILES)

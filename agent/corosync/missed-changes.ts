@@ -1,4 +1,4 @@
-import { type ConfDescription, describeConf, readConf } from "../../corosync-conf/index.ts";
+import { type ConfDescription, describeConf, readConf } from "../../corosync/conf/index.ts";
 import { judgePresentConf } from "./present-conf.ts";
 
 /**

@@ -4,8 +4,8 @@ import {
   isExample,
   readConf,
   WRITTEN_BY_QUORATE,
-} from "../../corosync-conf/index.ts";
-import { classify } from "../../errors.ts";
+} from "../../corosync/conf/index.ts";
+import { classify } from "../../lib/errors.ts";
 import { type ConfSummary, summarizeConf } from "./conf-text.ts";
 
 /** What a host's corosync.conf is to Quorate. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Clock } from "../../clock.ts";
-import { processLog } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { CommandError } from "../host/index.ts";
 import { type FakeAnswer, FakeHost } from "../host/testing/fake-host.ts";
 import { readQuorum } from "./quorum.ts";

@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../../clock.ts";
-import { classify } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { Quorum } from "./quorum.ts";
 
 export interface QuorumReport {

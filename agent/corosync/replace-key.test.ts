@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { pino } from "pino";
-import { fingerprintOf } from "../../corosync-key.ts";
+import { fingerprintOf } from "../../corosync/key/index.ts";
 import type { WantedKey } from "../../crds/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "./config-file.ts";

@@ -1,6 +1,6 @@
-import { fingerprintOf } from "../../corosync-key.ts";
+import { fingerprintOf } from "../../corosync/key/index.ts";
 import type { WantedKey } from "../../crds/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { Host } from "../host/index.ts";
 import { summarizeConf } from "./conf-text.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "./config-file.ts";

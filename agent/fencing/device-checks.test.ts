@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterNode, FenceDevice } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { DeviceChecks } from "./device-checks.ts";
 import type { FenceAgent, Power } from "./fence-agent.ts";
 

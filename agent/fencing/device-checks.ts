@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
 import { type ClusterNode, type FenceDevice, type FenceDeviceCheck, nodeLeaseName } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { gauge, type KubeApi, LEASES } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import type { DeviceOpener } from "./open-devices.ts";
 
 export interface DeviceChecksOptions {

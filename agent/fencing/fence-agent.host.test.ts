@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { after, afterEach, before, describe, test } from "node:test";
-import { type Clock, systemClock } from "../../clock.ts";
 import type { FenceDevice } from "../../crds/index.ts";
-import { IpmiDevice, type Power, RedfishDevice } from "../../e2e/power/index.ts";
 import type { Secret } from "../../kube/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
 import { localHost } from "../host/index.ts";
 import { FenceAgent, knownParameters } from "./fence-agent.ts";
 import { deviceParameters } from "./parameters.ts";
 import { switchOff } from "./switch-off.ts";
+import { IpmiDevice, type Power, RedfishDevice } from "./testing/power/index.ts";
 
 const missing = ["fence_ipmilan", "fence_redfish", "ipmi_sim", "ipmitool"].filter(
   (program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0,

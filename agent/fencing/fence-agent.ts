@@ -1,5 +1,5 @@
 import type { FenceDevice } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { CommandError, type Host, type RunResult } from "../host/index.ts";
 import { type DeviceParameters, formatInput } from "./parameters.ts";
 import { withoutSecrets } from "./spoken.ts";

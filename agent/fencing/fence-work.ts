@@ -1,8 +1,8 @@
-import type { Clock } from "../../clock.ts";
 import { CLUSTER_NODES, type ClusterNode, type FenceAnswer, type FenceOrder, nodeLeaseName } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import { type KubeApi, LEASES, leaseTerm } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { DeviceOpener } from "./open-devices.ts";
 import { switchOff } from "./switch-off.ts";
 

@@ -1,7 +1,7 @@
 /** The parameters of a fence device, as its fence agent reads them from standard input. */
 import { FENCE_DEVICES_SECRET, type FenceDevice } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import type { Secret } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 export interface DeviceParameters {
   readonly values: ReadonlyMap<string, string>;

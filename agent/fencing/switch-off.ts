@@ -1,5 +1,5 @@
-import type { Clock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { FenceAgent } from "./fence-agent.ts";
 
 /** A device that does not answer by then is not waited for. Nothing is switched yet. */

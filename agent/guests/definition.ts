@@ -1,5 +1,5 @@
 import { bytesOf, type Guest } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { GuestDefinition, GuestProcess } from "./driver.ts";
 import { SHAPES } from "./shapes.ts";
 

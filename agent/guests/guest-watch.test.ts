@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import { type Clock, systemClock } from "../../clock.ts";
 import type { Guest, GuestStatus as ShownStatus } from "../../crds/index.ts";
 import type { KubeClient } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import type { GuestProcess, GuestState, GuestStatus, Suspects } from "./driver.ts";
 import { GuestWatch } from "./guest-watch.ts";

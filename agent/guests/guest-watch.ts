@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   agentManager,
   findCondition,
@@ -10,9 +9,10 @@ import {
   NOT_CONFIRMED,
   type RunningGuests,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { Guests } from "./guests.ts";
 import type { HostMemory } from "./memory.ts";
 import { StartRefused } from "./start-refused.ts";

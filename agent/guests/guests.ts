@@ -1,5 +1,5 @@
 import type { Guest } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, LetGo, StopOptions } from "./driver.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { GuestKey } from "./driver.ts";
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
 import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { counter, gauge, rfc3339 } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import type { Host } from "../host/index.ts";
 import { guestProcess } from "./definition.ts";
 import type { Guests } from "./guests.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
-import { processLog } from "../../log.ts";
+import { processLog } from "../../lib/log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { GuestHold } from "./hold.ts";
 import { SleepWatch } from "./sleep-watch.ts";

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /** The guest may not be started at present. This does not count as a failed start. The start is tried again as long as its command is in force. */
 export class StartRefused extends QuorateError {

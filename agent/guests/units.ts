@@ -1,4 +1,4 @@
-import { classify, QuorateError } from "../../errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { type Host, unitBlocks } from "../host/index.ts";
 import type { GuestKey } from "./driver.ts";
 import { guestOfUnit } from "./names.ts";

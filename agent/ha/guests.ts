@@ -1,5 +1,5 @@
 import { type Guest, type HAResource, isDecided } from "../../crds/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
 
 /** Whether each guest of this cluster runs on this host, as systemd and the drivers said last. */

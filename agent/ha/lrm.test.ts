@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import type { Clock } from "../../clock.ts";
 import {
   BEAT_ANNOTATION,
   CRM_HOLDER,
@@ -12,8 +11,9 @@ import {
   parseRunningGuests,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { ConflictError, type KubeApi, type Lease } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { BootFile } from "./boot-file.ts";
 import { knownResults } from "./guests.ts";

@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   CLOSING_MS,
   CLOSING_RENEWAL_MS,
@@ -12,9 +11,10 @@ import {
   reportWithoutAge,
   silencesIn,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import type { Happening } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { BootFile } from "./boot-file.ts";
 import type { NodeLease } from "./node-lease.ts";
 import {

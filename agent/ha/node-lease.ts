@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   BEAT_ANNOTATION,
   CRM_HOLDER,
@@ -7,7 +6,6 @@ import {
   parseBeat,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import {
   ConflictError,
   createLease,
@@ -21,6 +19,8 @@ import {
   rfc3339,
   takeLease,
 } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { judgeLease, type LeasePast, type LeaseSeen, type LeaseWord } from "./step/index.ts";
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */

@@ -6,8 +6,8 @@ import {
   nodeLeaseName,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { applyStatus, type EventRecorder, execute, rfc3339 } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import { StartRefused } from "../guests/index.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
 import { BEAT_ANNOTATION, MEMBERSHIP_ANNOTATION, nodeOfLease, parseNodeMembership } from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { hearPeers, isReplaced, type PeerWord, type Replacement } from "./step/index.ts";
 
 export interface OthersQuorumOptions {

@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
 import { formatBeat, GUESTS, type Guest, HA_RESOURCES } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import type { KubeApi } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import type { NodeLease } from "./node-lease.ts";
 import { readNodeLeases } from "./node-leases.ts";

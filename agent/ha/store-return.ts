@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
 import { formatBeat } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { Logger } from "../../lib/log.ts";
 import { readNodeLeases } from "./node-leases.ts";
 import { type ReturnFacts, returnWaitsFor } from "./step/index.ts";
 

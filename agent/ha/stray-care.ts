@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
 import type { HAResource } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { runsForCertainOn } from "./step/index.ts";
 
 export interface StrayCareOptions {

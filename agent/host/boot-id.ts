@@ -1,4 +1,4 @@
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /**
  * Identifies one boot of a host by the kernel's boot id and the start time of PID 1 (clock ticks since the kernel's boot). The second part is

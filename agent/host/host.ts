@@ -1,6 +1,6 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
-import { QuorateError, type Reason, type ReasonHeard } from "../../errors.ts";
 import type { KeeperLine } from "../../keeper/index.ts";
+import { QuorateError, type Reason, type ReasonHeard } from "../../lib/errors.ts";
 import type { PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";
 

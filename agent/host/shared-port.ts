@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
 import koffi from "koffi";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 const IPV4 = { family: 2, headerBytes: 20, level: 0, mtu: 14 };
 const IPV6 = { family: 10, headerBytes: 40, level: 41, mtu: 24 };

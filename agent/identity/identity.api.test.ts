@@ -5,11 +5,11 @@ import { after, before, describe, it } from "node:test";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { agentClient } from "../../charts/quorate/testing.ts";
-import { type Clock, systemClock } from "../../clock.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, KubeClient } from "../../kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
-import { processLog } from "../../log.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { Identity } from "./identity.ts";
 

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import type { Clock } from "../../clock.ts";
 import { AGENT_SIGNER } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, type KubeApi } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { Host } from "../host/index.ts";
 import type { TlsIdentity } from "../replication/transfer/index.ts";
 

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
 import { type ClientCertificate, rfc3339 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { Logger } from "../../lib/log.ts";
 
 const DAY_MS = 86_400_000;
 const SOON_MS = 30 * DAY_MS;

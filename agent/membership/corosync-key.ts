@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
-import { fingerprintOf } from "../../corosync-key.ts";
+import { fingerprintOf } from "../../corosync/key/index.ts";
 import { COROSYNC_KEYS, KEYS_NAMESPACE, nextKeyOf, type WantedKey } from "../../crds/index.ts";
 import { type ConfigMap, type KubeApi, SECRETS, type Secret } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 
 export interface CorosyncKeyOptions {
   readonly client: Pick<KubeApi, "get">;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
-import { systemClock } from "../../clock.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { AUTHKEY_PATH, CONF_PATH, startCorosync } from "../corosync/index.ts";
 import { sampleConf } from "../corosync/testing/recorded.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";

@@ -1,8 +1,8 @@
-import type { Clock } from "../../clock.ts";
 import { type ConfigLoad, WANTED_KEY, type WantedKey } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import { type ConfigMap, rfc3339 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import {
   AUTHKEY_PATH,
   applyConfig,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
-import { fingerprintOf, makeRecipient, openKey } from "../../corosync-key.ts";
+import { fingerprintOf, makeRecipient, openKey } from "../../corosync/key/index.ts";
 import { AUTHKEY_PATH } from "../corosync/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { KeyReport } from "./key-report.ts";

@@ -1,7 +1,7 @@
-import { fingerprintOf, sealKey } from "../../corosync-key.ts";
+import { fingerprintOf, sealKey } from "../../corosync/key/index.ts";
 import type { CorosyncStatus } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { AUTHKEY_PATH } from "../corosync/index.ts";
 import type { Host } from "../host/index.ts";
 

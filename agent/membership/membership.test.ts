@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
-import { fingerprintOf } from "../../corosync-key.ts";
+import { fingerprintOf } from "../../corosync/key/index.ts";
 import { nextKeyOf, type WantedKey } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";

@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
 import { type ConfigLoad, decidedOf } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncSight } from "../corosync/index.ts";
 import type { GuestWatch } from "../guests/index.ts";

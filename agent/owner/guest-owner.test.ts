@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
 import type { Guest, VmidTwins } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
-import { processLog } from "../../log.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { processLog } from "../../lib/log.ts";
 import type { Guests } from "../guests/index.ts";
 import { StartRefused } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";

@@ -1,5 +1,5 @@
 import { type Guest, isNewestOn, type VmidTwins, vmidNotUnique } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import {
   type GuestDefinition,
   type Guests,

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import { systemClock } from "../../clock.ts";
 import type { Guest } from "../../crds/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { type Guests, remembered } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { OwnerOfPlayedDisks } from "./testing/owner.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import { systemClock } from "../../clock.ts";
 import type { Guest, GuestStatus } from "../../crds/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { PlayedStorages } from "../storage/testing/played-storages.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";

@@ -1,5 +1,5 @@
 /** The disks with which a guest starts on this node: its own, copies that it goes on from, and empty ones for new volumes. */
-import type { Clock } from "../../clock.ts";
+
 import {
   type Guest,
   type GuestVolumeStatus,
@@ -9,8 +9,9 @@ import {
   nodeOfDisk,
   PROVISIONED_ANNOTATION,
 } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { newestCompleteSet } from "../replication/index.ts";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Clock } from "../../clock.ts";
 import { type ClusterNode, decidedOf, isLeaving, type Precheck } from "../../crds/index.ts";
 import type { ConfigMap } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
 import { CONF_PATH, type CorosyncSight, readVersion } from "../corosync/index.ts";
 import type { Guests } from "../guests/index.ts";

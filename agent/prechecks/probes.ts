@@ -1,5 +1,5 @@
-import type { Clock } from "../../clock.ts";
-import { classify } from "../../errors.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 import type { PortEnds, SharedPort } from "../host/index.ts";
 import { afterProbe, type Contact, probeOf, readProbe, writeProbe } from "./contact.ts";
 import type { Path } from "./paths.ts";

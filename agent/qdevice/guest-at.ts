@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
-import type { Clock } from "../../clock.ts";
 import type { Guest } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { macAddressOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 

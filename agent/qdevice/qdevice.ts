@@ -1,8 +1,8 @@
-import type { Clock } from "../../clock.ts";
 import type { Cluster, Guest } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import type { ConfigMap, KubeApi } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { CONF_PATH, QDEVICE_UNIT } from "../corosync/index.ts";
 import { type Host, installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../host/index.ts";
 import { LookAgain } from "../look-again.ts";

@@ -1,5 +1,5 @@
 import { GUESTS, HA_RESOURCES, nodeOfDisk } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner } from "../owner/index.ts";
 import type { Point } from "./point.ts";

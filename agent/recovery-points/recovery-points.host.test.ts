@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
 import { agentClient, applyAccess, controllersClient } from "../../charts/quorate/testing.ts";
-import { type Clock, systemClock } from "../../clock.ts";
 import {
   API_VERSION,
   CLUSTER_NODES,
@@ -13,9 +12,10 @@ import {
   RECOVERY_POINTS,
   type RecoveryPointSpec,
 } from "../../crds/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { KubeClient } from "../../kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { StorageDriver } from "../storage/index.ts";
 import { btrfsMissing, startBtrfsHost, until } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";

@@ -7,7 +7,6 @@ import {
   type RecoveryPoint,
   type RecoveryPointLimits,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import {
   applyStatus,
   type EventRecorder,
@@ -18,7 +17,8 @@ import {
   remove,
   WatchCache,
 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { Host } from "../host/index.ts";
 import { LookAgain } from "../look-again.ts";

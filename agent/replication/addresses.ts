@@ -1,6 +1,6 @@
 /** Which addresses of a node carry copies. Pure. */
 import type { Cluster, ClusterNode } from "../../crds/index.ts";
-import { isInNetwork } from "../../networks.ts";
+import { isInNetwork } from "../../lib/networks.ts";
 
 /**
  * The addresses at which to reach a node, the best first. Without a network these are its links, with the one that carries corosync's traffic last:

@@ -1,5 +1,5 @@
-import type { Clock } from "../../clock.ts";
 import { bytesOf } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
 import { linkOf } from "./addresses.ts";
 import { type Limit, RateLimit } from "./transfer/index.ts";

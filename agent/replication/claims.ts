@@ -1,4 +1,4 @@
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 
 /** Whoever waits for a claim asks again at least every second. After so long without a question, it has given up. */
 const WAITS_FOR_MS = 5_000;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { systemClock } from "../../clock.ts";
-import { QuorateError } from "../../errors.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { agentClient } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import {
   type Cluster,
   type Guest,
@@ -10,10 +9,11 @@ import {
   type ReplicationJobStatus,
 } from "../../crds/index.ts";
 import { startApi } from "../../crds/testing/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { KubeClient } from "../../kube/index.ts";
-import { processLog } from "../../log.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { processLog } from "../../lib/log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";

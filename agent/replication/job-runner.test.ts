@@ -9,11 +9,11 @@ import {
   type ReplicationJobStatus,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { QuorateError } from "../../errors.ts";
 import type { KubeClient } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { until } from "../../kube/testing/until.ts";
-import { processLog } from "../../log.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { processLog } from "../../lib/log.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Clock } from "../../clock.ts";
 import {
   agentManager,
   bytesOf,
@@ -11,9 +10,10 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import { applyStatus, counter, executeApply, gauge, identityOf, type KubeClient } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { type GuestVolume, jobVmid, type StorageDriver } from "../storage/index.ts";
 import type { Claims } from "./claims.ts";
 import {

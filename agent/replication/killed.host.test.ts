@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
 import { anyStorage, anyZfs } from "../storage/testing/under-test.ts";

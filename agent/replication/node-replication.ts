@@ -1,6 +1,6 @@
 import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import { WatchCache } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";

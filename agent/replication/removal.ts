@@ -1,4 +1,4 @@
-import { classify, QuorateError } from "../../errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { type GuestVolume, type JobId, neededBy, type StorageDriver } from "../storage/index.ts";
 import type { ReplicationTarget } from "./target.ts";
 

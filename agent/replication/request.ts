@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
 import type { ReplicationJobSpec } from "../../crds/index.ts";
-import type { ErrorClass } from "../../errors.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { ErrorClass } from "../../lib/errors.ts";
 import type { LetGo } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";

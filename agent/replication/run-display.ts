@@ -1,4 +1,4 @@
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 import type { Owned } from "./job-status.ts";
 import type { Progress } from "./progress.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";

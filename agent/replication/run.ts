@@ -1,5 +1,5 @@
-import { type Clock, systemClock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   type GuestVolume,
   inspectVolumes,

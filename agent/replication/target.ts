@@ -1,6 +1,6 @@
 import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
-import type { QuorateError } from "../../errors.ts";
+import type { QuorateError } from "../../lib/errors.ts";
 import type { CopyMark, GuestVolume, JobId, Step, VersionRef, VolumeState } from "../storage/index.ts";
 
 /** One step of a run on its way to the target. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { pino } from "pino";
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { endHost } from "./end-host.ts";
 import { answerShutdown, readShutdownRequest } from "./request.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
-import { classify } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { Host } from "../host/index.ts";
 import { shutdownKind } from "./kind.ts";
 import { readShutdownAnswer, type ShutdownAnswer, writeShutdownRequest } from "./request.ts";

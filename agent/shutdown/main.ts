@@ -1,6 +1,6 @@
-import { systemClock } from "../../clock.ts";
 import { KeeperClient, SOCKET_PATH } from "../../keeper/index.ts";
-import { processLog } from "../../log.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { Guests } from "../guests/index.ts";
 import { localHost } from "../host/index.ts";
 import { endHost } from "./end-host.ts";

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import type { HostShutdownKind } from "./kind.ts";
 

@@ -1,5 +1,5 @@
-import type { Clock } from "../../clock.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { LrmView, ShutdownPolicy } from "../ha/step/index.ts";
 import type { Host } from "../host/index.ts";
 import { hasShutdownEnded, installShutdownUnit, restartShutdownUnit } from "./install.ts";

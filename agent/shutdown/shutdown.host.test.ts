@@ -116,7 +116,7 @@ describe("a systemd that goes down", { skip: MISSING }, () => {
     symlinkSync(process.execPath, join(folder, "program/bin/node"));
     writeFileSync(
       join(folder, "program/lib/quorate.mjs"),
-      `await import(${JSON.stringify(join(import.meta.dirname, "../../main.ts"))});\n`,
+      `await import(${JSON.stringify(join(import.meta.dirname, "../../bin/main.ts"))});\n`,
     );
     group = join(CGROUPS ?? "", `quorate-shutdown-test-${process.pid}`);
     mkdirSync(group);

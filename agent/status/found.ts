@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import type { Clock } from "../../clock.ts";
 import type { Cluster, FoundDisk, FoundGuest, FoundOnHost, Guest, SoughtOnHost } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "../corosync/index.ts";
 import { remembered } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { agentManager, CLUSTER_NODES, type ClusterNodeStatus, type ConfigLoad } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncSight } from "../corosync/index.ts";
 import type { ReportedMode } from "../ha/step/index.ts";

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 
 export const COPY_TIMEOUT_MS = 3_600_000;

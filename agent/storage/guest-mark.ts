@@ -1,4 +1,4 @@
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /**
  * Checks the owner of a volume. A vmid or a name may be used again, for example after a guest was deleted. So each volume stores the uid of its

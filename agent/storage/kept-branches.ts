@@ -1,5 +1,5 @@
 import type { RecoveryPointCause } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { compactTime, timeInName, type VolumeId, volumeName, volumeOf } from "./names.ts";
 
 /** Data of a volume that its guest did not go on with. It shares its blocks with the volume, as far as they are the same. */

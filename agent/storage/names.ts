@@ -1,4 +1,4 @@
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /** One disk of one guest, without its storage. See VolumeRef. */
 export interface VolumeId {

@@ -1,4 +1,4 @@
-import type { QuorateError } from "../../errors.ts";
+import type { QuorateError } from "../../lib/errors.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { CopyMark, Version, VersionRef } from "./version.ts";
 

@@ -1,5 +1,5 @@
 import { type Cluster, type Guest, hadDisks, newVolumes } from "../../crds/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
 import type { StorageDriver, VolumeState } from "./driver.ts";
 import type { GuestVolume, VolumeRef } from "./names.ts";

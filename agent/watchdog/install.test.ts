@@ -14,10 +14,10 @@ import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
-import { systemClock } from "../../clock.ts";
 import type { KeeperStatus } from "../../keeper/protocol.ts";
 import { listen } from "../../keeper/server.ts";
 import { CONFIG_PATH, SOCKET_PATH, UNIT_NAME } from "../../keeper/unit.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { type InstallKeeperOptions, installKeeper, removeKeeper } from "./install.ts";
 

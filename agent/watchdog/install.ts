@@ -1,5 +1,3 @@
-import { type Clock, systemClock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import type { KeeperStatus } from "../../keeper/index.ts";
 import {
   CONFIG_PATH,
@@ -12,6 +10,8 @@ import {
   stateFile,
   UNIT_NAME,
 } from "../../keeper/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import {
   type Host,
   installUnit,

@@ -1,7 +1,7 @@
-import type { Clock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
 import { CONFIG_PATH, KeeperClient, type KeeperStatus, questionLimitMs, SOCKET_PATH } from "../../keeper/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncSight } from "../corosync/index.ts";
 import { allowSleep, forbidSleep, type Host, type Release } from "../host/index.ts";

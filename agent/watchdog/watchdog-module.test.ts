@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { ensureWatchdogDevice } from "./watchdog-module.ts";
 

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
-import { type Clock, systemClock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 
 const BOOT_FILE = "/etc/modules-load.d/quorate-watchdog.conf";

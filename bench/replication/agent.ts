@@ -8,7 +8,7 @@ import {
   TransferClient,
 } from "../../agent/replication/transfer/index.ts";
 import { openStorage } from "../../agent/storage/testing/open-storage.ts";
-import { processLog } from "../../log.ts";
+import { processLog } from "../../lib/log.ts";
 import { answerParent } from "../child.ts";
 
 const host = localHost();

@@ -2,11 +2,11 @@
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bundleProgram } from "../../e2e/image/index.ts";
-import { run, waitFor } from "../../e2e/lab/index.ts";
-import { makeSecondDisk } from "../../e2e/machines/disk-image.ts";
-import { Machine, SECOND_DISK, whyNoMachine } from "../../e2e/machines/machine.ts";
-import { QuorateError } from "../../errors.ts";
+import { bundleProgram } from "../../image/index.ts";
+import { run, waitFor } from "../../lab/index.ts";
+import { makeSecondDisk } from "../../lab/machines/disk-image.ts";
+import { Machine, SECOND_DISK, whyNoMachine } from "../../lab/machines/machine.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Contest } from "./contest.ts";
 
 const LIMIT_MS = 12 * 3_600_000;

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { dump, load, loadAll } from "js-yaml";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
-import { ensureBinaries, whyNotAvailable } from "../../e2e/tools/index.ts";
 import { serveHealth } from "../../kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
+import { ensureBinaries, whyNotAvailable } from "../../tools/index.ts";
 
 const chart = import.meta.dirname;
 const skip = whyNoControlPlane() ?? whyNotAvailable(["helm"]) ?? false;

@@ -4,9 +4,9 @@
  */
 import { execa } from "execa";
 import { loadAll } from "js-yaml";
-import type { ControlPlane } from "../../e2e/controlplane/index.ts";
-import { ensureBinaries } from "../../e2e/tools/index.ts";
 import { KubeClient } from "../../kube/index.ts";
+import type { ControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { ensureBinaries } from "../../tools/index.ts";
 
 /** Where the chart is installed for them. */
 export const RELEASE_NAMESPACE = "quorate-system";

@@ -5,9 +5,7 @@ import { after, before, describe, it } from "node:test";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { agentClient, controllersClient } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
   type CertificateSigningRequest,
@@ -15,7 +13,9 @@ import {
   KubeClient,
   SECRETS,
 } from "../../kube/index.ts";
-import { processLog } from "../../log.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { applyAll, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { authorityController, certificateController } from "./controller.ts";

@@ -5,7 +5,6 @@ import { after, before, describe, it } from "node:test";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { pino } from "pino";
-import { systemClock } from "../../clock.ts";
 import { AUTHORITIES, CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
@@ -14,6 +13,7 @@ import {
   SECRETS,
 } from "../../kube/index.ts";
 import { until } from "../../kube/testing/until.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { certificateController } from "./controller.ts";

@@ -1,7 +1,7 @@
 /** Where the authority of each cluster is kept, and how it is made once. */
 import { AUTHORITIES, MANAGERS } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { apply, CONFIG_MAPS, type ConfigMap, type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import { inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import type { Authority } from "./authority.ts";

@@ -1,6 +1,6 @@
 /** Numbers for guests that have none. Pure. The caller must pass all guests of the cluster. */
 import { byAge, type Guest, USED_VMIDS_ANNOTATION } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 
 /**
  * A vmid for each guest that has a node and no vmid: the one that it asks for, if no other guest has it, or the lowest that no guest of the

@@ -1,7 +1,6 @@
 /** The CRM in real time, while the real API server stands still again and again. Agents are played: they renew as long as it lets them. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -10,10 +9,11 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { LEASES, leaseHolder, microTime } from "../../kube/index.ts";
+import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { timePasses, until } from "../../kube/testing/until.ts";
-import { processLog } from "../../log.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { timingsToFenceBy } from "../timings-in-force.ts";
 import { Crm } from "./index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";

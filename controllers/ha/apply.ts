@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   CRM_HOLDER,
   GUESTS,
@@ -8,9 +7,10 @@ import {
   type Migration,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, takeLease } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { bind } from "../guests/index.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";

@@ -1,6 +1,6 @@
-import { classify } from "../../errors.ts";
 import type { KubeApi, Write } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { execute } from "../runtime/index.ts";
 
 /** Carries out writes in the background, one at a time. No round waits for them. A later round plans the failed ones anew. */

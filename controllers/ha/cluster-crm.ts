@@ -1,9 +1,9 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
-import type { Clock } from "../../clock.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import { type EventRecorder, histogram, type KubeApi, type Write } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { execute, type Leadership, wallAt } from "../runtime/index.ts";
 import { type ApplyContext, applyCrmEffects, takeGuest } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";

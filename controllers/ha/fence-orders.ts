@@ -10,7 +10,7 @@ import {
   MANAGERS,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, leaseTerm, type Write } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import { foreignDevices } from "../foreign-devices.ts";
 import type { Moment } from "../runtime/index.ts";
 import { type ConfirmedOff, fenceRequest } from "./device-proof.ts";

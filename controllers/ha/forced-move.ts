@@ -4,7 +4,7 @@
  */
 import { dataTimesOf, type Guest, type Migration, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import {
   atTarget,
   failed,

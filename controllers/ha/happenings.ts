@@ -1,6 +1,6 @@
-import { classify } from "../../errors.ts";
 import type { EventRecorder } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { HaEvent } from "./step/index.ts";
 

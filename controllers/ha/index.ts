@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   CLUSTER_UID,
   type Cluster,
@@ -11,7 +10,6 @@ import {
   STORE_WENT_BACK_ANNOTATION,
   theCluster,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import {
   counter,
   EventRecorder,
@@ -23,7 +21,9 @@ import {
   leaseHolder,
   parseKey,
 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { aborted, ClusterCaches, type Leadership } from "../runtime/index.ts";
 import { ClusterCrm } from "./cluster-crm.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -1,6 +1,6 @@
 import { findCondition, type HAResource } from "../../crds/index.ts";
 import { counter, gauge, histogram } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import { FRESH } from "./data-loss.ts";
 import {
   AFTER_FAILURE,

@@ -1,6 +1,6 @@
 /** How far a Migration is, why it waits or failed, and what a person can do. Pure. */
 import type { HAResource, Migration, MigrationStatus } from "../../crds/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
 

@@ -1,7 +1,7 @@
 /** Shows people why a lost node is not proven off yet, or what proved it. Pure. */
 import { CLUSTER_NODES, type ClusterNode, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import type { CrmState, CrmView, Milliseconds, NodeState } from "./step/index.ts";
 
 /** The reasons contain milliseconds and change at every look. They are written no more often than a person can read them. */

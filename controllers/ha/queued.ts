@@ -1,7 +1,7 @@
 /** What is said of an HAResource before anything is decided of its guest. Pure. */
 import { findCondition, HA_RESOURCES, type HAResource, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { complaints } from "./complaints.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -1,7 +1,7 @@
 /** Whether a guest under HA is in the wanted state, by the answers and reports of its agent. */
 
 import type { Guest, GuestState, HAResource } from "../../crds/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import type { Finding } from "../conditions.ts";
 import { freshness } from "./data-loss.ts";
 import type { ClusterObjects } from "./objects.ts";

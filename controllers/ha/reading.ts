@@ -1,6 +1,6 @@
 import { CLUSTER_NODES, CLUSTERS, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import type { KubeApi } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { ClusterObjects } from "./objects.ts";
 
 /** The kinds from which the records are rebuilt, and which are compared after the store went back in time. */

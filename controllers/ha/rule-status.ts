@@ -8,7 +8,7 @@ import {
   type ResolvedRule,
   resolveRule,
 } from "../../crds/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { listed } from "../counted.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -12,9 +11,10 @@ import {
   MIGRATIONS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { KubeClient, type KubeObject, type ResourceType } from "../../kube/index.ts";
-import { processLog } from "../../log.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { Controllers } from "../controllers.ts";
 import { applyAll, condition, eventually, FakeAgent, FakeRing, must, startApi } from "../membership/testing/index.ts";
 

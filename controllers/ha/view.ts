@@ -11,7 +11,7 @@ import {
   resolveRule,
 } from "../../crds/index.ts";
 import { leaseHolder } from "../../kube/index.ts";
-import { named } from "../../named.ts";
+import { named } from "../../lib/named.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -12,9 +11,10 @@ import {
   GUESTS,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { CONFIG_MAPS, KubeClient, NAMESPACES, SECRETS } from "../../kube/index.ts";
-import { processLog } from "../../log.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { guestsController } from "../guests/index.ts";
 import { replicationController } from "../replication/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";

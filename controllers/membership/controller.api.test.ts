@@ -10,7 +10,6 @@ import {
   GUESTS,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import {
   CONFIG_MAPS,
   type ConfigMap,
@@ -21,6 +20,7 @@ import {
   takeLease,
   WatchCache,
 } from "../../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import type { RunningController } from "../runtime/index.ts";
 import { readPublished } from "./publication.ts";
 import {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 const root = join(import.meta.dirname, "../..");
 
 function quorate(args: readonly string[], input = "") {
-  const node = ["--disable-warning=ExperimentalWarning", "main.ts", "corosync-conf"];
+  const node = ["--disable-warning=ExperimentalWarning", "bin/main.ts", "corosync-conf"];
   return spawnSync(process.execPath, [...node, ...args], { cwd: root, input, encoding: "utf8", timeout: 60_000 });
 }
 
@@ -26,6 +26,6 @@ test("quorate corosync-conf prints what a file says, and its exit status tells w
   for (const wrong of [[], ["a", "b"], ["--yes"]]) assert.equal(quorate(wrong).status, 64, wrong.join(" "));
   const help = quorate(["--help"]).stdout;
   assert.match(help, /^usage: quorate corosync-conf FILE\n/);
-  const all = JSON.parse(quorate(["corosync-conf/testdata/qdevice-with-heuristics.conf"]).stdout);
+  const all = JSON.parse(quorate(["corosync/conf/testdata/qdevice-with-heuristics.conf"]).stdout);
   for (const field of Object.keys(all)) assert.ok(help.includes(field), `--help says nothing of ${field}`);
 });

@@ -1,8 +1,8 @@
 /** `quorate corosync-conf`: what Quorate reads in a corosync.conf, for looking at a cluster that it did not make. */
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
-import { describeConf, readConf } from "../../corosync-conf/index.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { describeConf, readConf } from "../../corosync/conf/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 
 const USAGE = `usage: quorate corosync-conf FILE
 

@@ -1,4 +1,4 @@
-import type { Tuning } from "../../corosync-conf/index.ts";
+import type { Tuning } from "../../corosync/conf/index.ts";
 import type { ClusterStatus } from "../../crds/index.ts";
 
 /**

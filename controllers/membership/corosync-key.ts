@@ -1,8 +1,8 @@
 /** The corosync key that all hosts of a cluster share: made, moved, rotated, and taken from the members when it is lost. */
-import { fingerprintOf, makeRecipient, type Recipient } from "../../corosync-key.ts";
+import { fingerprintOf, makeRecipient, type Recipient } from "../../corosync/key/index.ts";
 import { COROSYNC_KEYS, KEYS_NAMESPACE, MANAGERS, nextKeyOf } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import type { Controller, Snapshot, Work } from "../runtime/index.ts";
 import { type KeyOfMembers, openedKey } from "./key-of-members.ts";

@@ -1,8 +1,8 @@
 /** Host names that users give instead of addresses, and what they resolve to. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
-import type { Clock } from "../../clock.ts";
 import type { ClusterNode } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 
 export type Resolve = (name: string) => Promise<string | undefined>;
 

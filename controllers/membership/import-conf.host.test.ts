@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { applyConfig, CONF_PATH } from "../../agent/corosync/config-file.ts";
 import { type Quorum, readQuorum } from "../../agent/corosync/quorum.ts";
 import { makeRing, type RingNode, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
-import { systemClock } from "../../clock.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { readForeignCluster } from "./import-conf.ts";
 import { renderCorosync } from "./render.ts";
 

@@ -41,7 +41,7 @@ logging {
 }
 `;
 const file = (name: string) =>
-  readFileSync(new URL(`../../corosync-conf/testdata/${name}.conf`, import.meta.url), "utf8");
+  readFileSync(new URL(`../../corosync/conf/testdata/${name}.conf`, import.meta.url), "utf8");
 
 test("a cluster of others, as Quorate would write it, and all that would change", () => {
   const found = readForeignCluster(THEIRS);

@@ -1,6 +1,6 @@
 /** What becomes of a corosync cluster that others made when Quorate takes it over while it runs. Pure. */
 import { isIP } from "node:net";
-import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../corosync-conf/index.ts";
+import { type ConfDescription, describeConf, isExample, readConf, tuningOf } from "../../corosync/conf/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { FIRST_LINK_PORT, renderCorosync } from "./render.ts";
 

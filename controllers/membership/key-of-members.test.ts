@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { fingerprintOf, makeRecipient, sealKey } from "../../corosync-key.ts";
+import { fingerprintOf, makeRecipient, sealKey } from "../../corosync/key/index.ts";
 import { API_VERSION, type ClusterNode, type ClusterNodeStatus } from "../../crds/index.ts";
 import { keyOfMembers, type MembersInput, openedKey } from "./key-of-members.ts";
 import { renderCorosync } from "./render.ts";

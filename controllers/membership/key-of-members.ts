@@ -1,5 +1,5 @@
 /** The key that the members of a cluster have. When the controllers have lost it, they take it from there. Pure. */
-import { fingerprintOf, openKey, type Recipient } from "../../corosync-key.ts";
+import { fingerprintOf, openKey, type Recipient } from "../../corosync/key/index.ts";
 import type { ClusterNode } from "../../crds/index.ts";
 import { readForeignCluster } from "./import-conf.ts";
 import { parseCorosync } from "./parse-conf.ts";

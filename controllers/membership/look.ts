@@ -1,7 +1,7 @@
 /** Makes the view for the plan from the objects of a namespace and the memory of it. Pure. */
-import type { Recipient } from "../../corosync-key.ts";
+import type { Recipient } from "../../corosync/key/index.ts";
 import { type ClusterNode, decidedOf, findCondition, theCluster } from "../../crds/index.ts";
-import { classify, type QuorateError } from "../../errors.ts";
+import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Qnetd } from "../qdevice/index.ts";
 import { type AgentReport, inOrder, type Moment, type Snapshot, tell, type Work } from "../runtime/index.ts";
 import { decideKey, type KeyFacts, type KeyQuestion } from "./corosync-key.ts";

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
-import { TUNABLE, WRITTEN_BY_QUORATE } from "../../corosync-conf/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { TUNABLE, WRITTEN_BY_QUORATE } from "../../corosync/conf/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { QDEVICE_SYNC_TIMEOUT_MS, QDEVICE_TIMEOUT_MS } from "../ha/step/index.ts";
 import type { ConfigNode, ConfigQDevice, CorosyncConfig } from "./corosync-config.ts";
 

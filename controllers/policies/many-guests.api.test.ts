@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
 import { controllersClient } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTERS,
@@ -13,8 +12,9 @@ import {
   type ReplicationJob,
   type ResourceType,
 } from "../../crds/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { KubeClient } from "../../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { applyAll, eventually, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { policyController } from "./controller.ts";

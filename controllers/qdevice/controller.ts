@@ -3,7 +3,6 @@
  * authorities of the clusters would make a host out of whoever has such a certificate.
  */
 import { webcrypto } from "node:crypto";
-import type { Clock } from "../../clock.ts";
 import {
   AUTHORITIES,
   type Cluster,
@@ -14,6 +13,7 @@ import {
   qdeviceEntries,
 } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import {
   AUTHORITY_DAYS,
   type Authority,

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import fc from "fast-check";
 import { API_VERSION } from "../../crds/index.ts";
 import { validate } from "../../crds/testing/validate.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { jobScheduleProblem, longestPause, nextRun } from "./calendar.ts";
 import { parseSchedule, type Schedule } from "./calendar-grammar.ts";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { controllersClient } from "../../charts/quorate/testing.ts";
-import { systemClock } from "../../clock.ts";
 import { CLUSTER_NODES, CLUSTERS, GUESTS, REPLICATION_JOBS, type ReplicationJob } from "../../crds/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../e2e/controlplane/index.ts";
 import { KubeClient } from "../../kube/index.ts";
-import { processLog } from "../../log.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
 import { applyAll, condition, eventually, must, startApi } from "../membership/testing/index.ts";
 import { type RunningController, runController } from "../runtime/index.ts";
 import { replicationController } from "./controller.ts";

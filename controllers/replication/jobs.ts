@@ -13,7 +13,7 @@ import {
   type ReplicationJobStatus,
   type ReplicationState,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
+import { classify } from "../../lib/errors.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { jobScheduleProblem } from "./calendar.ts";
 import { parseSchedule, type Schedule } from "./calendar-grammar.ts";

@@ -1,6 +1,6 @@
-import type { Clock } from "../../clock.ts";
 import { isInFuture, type ReplicationJob } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { lateFrom } from "./lateness.ts";
 
 export interface ShownJobs {

@@ -1,7 +1,7 @@
 /** `quorate schedule`: when a schedule fires, for trying one out before it is applied. */
 import { parseArgs } from "node:util";
-import { systemClock } from "../../clock.ts";
-import { classify, QuorateError } from "../../errors.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";
 

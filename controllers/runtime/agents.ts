@@ -1,5 +1,5 @@
 /** Whether agents are alive, by their Leases and this controller's own clock. */
-import type { Clock } from "../../clock.ts";
+
 import {
   CRM_HOLDER,
   MEMBERSHIP_ANNOTATION,
@@ -10,6 +10,7 @@ import {
   reportWithoutAge,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder, type WatchCache } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 
 /** An agent renews every 2 s; after this long it is lost. */
 export const AGENT_LOST_MS = 10_000;

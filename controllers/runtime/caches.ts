@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   AGENT_SIGNER,
   CLUSTER_NODES,
@@ -23,7 +22,8 @@ import {
   type ResourceType,
   WatchCache,
 } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { Logger } from "../../lib/log.ts";
 
 export interface ClusterCachesOptions {
   readonly client: KubeApi;

@@ -1,5 +1,5 @@
-import type { Clock } from "../../clock.ts";
 import { parseKey, WorkQueue } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { LeaseAges } from "./agents.ts";
 import { ClusterCaches, type Kind, type ObjectOf } from "./caches.ts";
 import { type Snapshot, snapshotOf } from "./snapshot.ts";

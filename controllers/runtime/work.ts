@@ -1,7 +1,8 @@
 /** The work that a plan asks for, as data. */
-import { classify, type QuorateError } from "../../errors.ts";
+
 import type { EventRecorder, Happening, KubeApi, Write } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import { classify, type QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { execute } from "./execute.ts";
 
 /** How many independent writes wait for the API server at the same time. More would hold up the renewal of the leader's Lease. */

@@ -2,8 +2,8 @@
  * For the tests of this folder: a real API server that serves the API, and manifests applied to it with kubectl.
  */
 import { join } from "node:path";
-import { type ControlPlane, startControlPlane } from "../../e2e/controlplane/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { type ControlPlane, startControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { API_VERSION } from "../index.ts";
 import type { Manifest, Row } from "../testdata/table.ts";
 

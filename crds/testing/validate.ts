@@ -4,7 +4,7 @@
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import ajvFormats from "ajv-formats";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { crdManifests, type Schema, schemaOf, type ValidationRule } from "../index.ts";
 import { brokenRule } from "./rules.ts";
 

@@ -1,4 +1,3 @@
-import { systemClock } from "../../clock.ts";
 import {
   GUESTS,
   type Guest,
@@ -7,8 +6,9 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import { classify } from "../../errors.ts";
 import type { KubeApi } from "../../kube/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
 
 /** Of Conflict and the like: the next look sees what is. */
 const PASSES = new Set(["transient"]);

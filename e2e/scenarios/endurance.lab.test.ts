@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { Random } from "../../simulator/random.ts";
-import { Installed } from "../installed/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 import { BLOCK_BYTES, LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf, unlessLong } from "./scene.ts";
 

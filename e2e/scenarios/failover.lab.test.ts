@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
-import { Installed } from "../installed/index.ts";
-import { type Lab, labUp, waitFor, whyNoLab } from "../lab/index.ts";
+import { type Lab, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { LabVolume } from "./lab-volume.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch } from "./twice.ts";

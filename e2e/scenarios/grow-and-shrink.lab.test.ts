@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
 import { findCondition } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, neverTwo, removeNodes, undisturbed } from "./membership.ts";
 import { sceneOf, unlessLong } from "./scene.ts";

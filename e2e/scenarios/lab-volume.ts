@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { open } from "node:fs/promises";
-import { type LabHost, waitFor } from "../lab/index.ts";
+import { type LabHost, waitFor } from "../../lab/index.ts";
 
 /** For `Cluster.spec.storages`: what each host of a lab has. */
 export const STORAGES = [

@@ -1,7 +1,7 @@
 /** What the scenarios of membership do to a cluster, and what they look at. */
 import assert from "node:assert/strict";
-import type { Installed } from "../installed/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import type { Installed } from "../../lab/installed/index.ts";
 import type { Scene } from "./scene.ts";
 import { hostOf, processOf, SHARED } from "./shared-guest.ts";
 import { witnessOf } from "./twice.ts";

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { follow, type Reader } from "../../docs/testing/page.ts";
-import { PLAIN_CLUSTERS } from "../installed/index.ts";
-import { findLab, type Lab, labUp, whyNoLab } from "../lab/index.ts";
+import { findLab, type Lab, labUp, whyNoLab } from "../../lab/index.ts";
+import { PLAIN_CLUSTERS } from "../../lab/installed/index.ts";
 import { LONG } from "./scene.ts";
 
 /** The name that `quorate lab` uses when none is given, as in the pages. */

@@ -1,6 +1,6 @@
 import { after, before, beforeEach, it } from "node:test";
-import type { Installed } from "../installed/index.ts";
-import { type Lab, labUp, whyNoLab } from "../lab/index.ts";
+import { type Lab, labUp, whyNoLab } from "../../lab/index.ts";
+import type { Installed } from "../../lab/installed/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
 

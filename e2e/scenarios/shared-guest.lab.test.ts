@@ -1,5 +1,5 @@
 import { describe } from "node:test";
-import { whyNoLab } from "../lab/index.ts";
+import { whyNoLab } from "../../lab/index.ts";
 import { engineScenarios } from "./engine.ts";
 import { fenceDeviceScenarios } from "./fence-device.ts";
 import { isolationScenarios } from "./isolation.ts";

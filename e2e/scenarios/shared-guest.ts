@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Installed, type Manifest } from "../installed/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { Installed, type Manifest } from "../../lab/installed/index.ts";
 
 /** Below /srv/shared of every host: the storage that all share, so that the guest can start anywhere, any number of times. */
 export const SHARED = "guests";

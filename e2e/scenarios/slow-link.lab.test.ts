@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
-import { Installed } from "../installed/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf, unlessLong } from "./scene.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { systemClock } from "../../clock.ts";
 import type { Guest, RecoveryPoint } from "../../crds/index.ts";
-import { Installed } from "../installed/index.ts";
-import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
+import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { addNetwork, moveLink } from "./membership.ts";
 import { sceneOf, unlessLong } from "./scene.ts";

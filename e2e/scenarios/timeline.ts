@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { execa } from "execa";
-import { systemClock } from "../../clock.ts";
 import { rfc3339 } from "../../kube/index.ts";
-import type { Installed } from "../installed/index.ts";
-import { type LabHost, waitFor } from "../lab/index.ts";
+import { type LabHost, waitFor } from "../../lab/index.ts";
+import type { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 
 const TIMELINES = new URL("../../build/timelines", import.meta.url).pathname;
 

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { NAMESPACE } from "../installed/index.ts";
-import { type Lab, readWitnessDisk } from "../lab/index.ts";
+import { type Lab, readWitnessDisk } from "../../lab/index.ts";
+import { NAMESPACE } from "../../lab/installed/index.ts";
 
 const EVERY_MS = 250;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, waitFor } from "../lab/index.ts";
+import { type Lab, waitFor } from "../../lab/index.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";

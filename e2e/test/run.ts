@@ -13,7 +13,7 @@ import { closeSync, existsSync, globSync, mkdirSync, openSync, readFileSync, rmS
 import { setPriority } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { ensureHostPackages } from "../lab/index.ts";
+import { ensureHostPackages } from "../../lab/index.ts";
 
 type Tier = { name: string; pattern: string; exclude: RegExp | undefined; concurrency: number; timeoutMinutes: number };
 

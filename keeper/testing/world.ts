@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { processLog } from "../../log.ts";
+import { processLog } from "../../lib/log.ts";
 import { parseConfig } from "../config.ts";
 import type { DescriptorStore } from "../descriptor-store.ts";
 import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "../device.ts";

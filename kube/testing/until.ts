@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { systemClock } from "../../clock.ts";
+import { systemClock } from "../../lib/clock.ts";
 
 const POLL_MS = 50;
 

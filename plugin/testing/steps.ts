@@ -1,5 +1,5 @@
 /** For tests of what follows an object: a clock that never waits, an API that shows one moment after another. */
-import type { Clock } from "../../clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 
 /** A clock on which each sleep passes at once; what it wakes is the next of a list of moments. */
 export function stepping(): Clock {

@@ -1,5 +1,5 @@
-import type { ReasonHeard } from "../../errors.ts";
 import { UnreachableError } from "../../kube/index.ts";
+import type { ReasonHeard } from "../../lib/errors.ts";
 import type { ApiLink } from "./api-link.ts";
 
 /** The process that makes the request. While it is frozen it gets no answer, and a dead one sends nothing. */

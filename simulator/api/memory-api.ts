@@ -1,4 +1,3 @@
-import type { Clock } from "../../clock.ts";
 import {
   type Applied,
   ConflictError,
@@ -11,6 +10,7 @@ import {
   type ResourceType,
   UnreachableError,
 } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { ApiLink } from "./api-link.ts";
 import { askBadly, type Call, type Caller } from "./bad-link.ts";
 import { conflicts, fieldsOf, isEqual, merged, type Owner, withoutPath } from "./owned-fields.ts";

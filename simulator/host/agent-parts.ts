@@ -3,7 +3,7 @@ import { type GuestParts, type NodeParts, nodeParts, type PartsOptions } from ".
 import { GuestOwner } from "../../agent/owner/index.ts";
 import { Storages } from "../../agent/storage/index.ts";
 import type { NodeUsage } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 import type { Usage } from "../scenario.ts";

@@ -1,7 +1,7 @@
 import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, Suspects } from "../../agent/guests/index.ts";
 import type { Guest } from "../../crds/index.ts";
-import { QuorateError } from "../../errors.ts";
 import { rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 

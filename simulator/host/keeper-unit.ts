@@ -16,7 +16,7 @@ import {
   type StoredState,
   UNIT_NAME,
 } from "../../keeper/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Logger } from "../../lib/log.ts";
 import { Process } from "../process.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import type { Disk } from "./disk.ts";

@@ -4,7 +4,7 @@ import { endHost } from "../../agent/shutdown/index.ts";
 import { CLUSTER_NODES } from "../../crds/index.ts";
 import { KeeperClient, UNIT_NAME } from "../../keeper/index.ts";
 import type { KubeClient } from "../../kube/index.ts";
-import type { Logger } from "../../log.ts";
+import type { Logger } from "../../lib/log.ts";
 import { ApiLink } from "../api/api-link.ts";
 import type { MemoryApi } from "../api/memory-api.ts";
 import type { Corosync } from "../corosync.ts";

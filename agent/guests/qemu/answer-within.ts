@@ -1,5 +1,5 @@
-import type { Clock } from "../../../clock.ts";
-import { QuorateError } from "../../../errors.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 
 /** Stops waiting for an answer. The question itself stays open. @throws QuorateError NoAnswer */
 export async function answerWithin<T>(clock: Clock, ms: number, who: string, answer: Promise<T>): Promise<T> {

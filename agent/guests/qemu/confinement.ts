@@ -1,4 +1,4 @@
-import { classify, QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 
 const TIMEOUT_MS = 30_000;

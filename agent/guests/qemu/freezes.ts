@@ -1,5 +1,5 @@
-import type { Clock } from "../../../clock.ts";
-import { QuorateError } from "../../../errors.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId, runtimeFolder } from "../names.ts";

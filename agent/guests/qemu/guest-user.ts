@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import { classify } from "../../../errors.ts";
+import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId, invalid } from "../names.ts";

@@ -1,5 +1,5 @@
-import type { Clock } from "../../../clock.ts";
-import { classify, QuorateError } from "../../../errors.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestDefinition, GuestKey, GuestStatus } from "../driver.ts";
 import { guestId } from "../names.ts";

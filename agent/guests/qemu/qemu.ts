@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../../../clock.ts";
 import type { Guest } from "../../../crds/index.ts";
-import { classify, QuorateError } from "../../../errors.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver, VolumeRef } from "../../storage/index.ts";
 import { Turns } from "../../turns.ts";

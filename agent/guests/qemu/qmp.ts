@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { withShortPath } from "../../host/index.ts";
 
 const TIMEOUT_MS = 5_000;

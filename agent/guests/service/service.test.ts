@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import type { StorageDriver } from "../../storage/index.ts";
 import type { GuestDefinition, GuestStatus } from "../driver.ts";

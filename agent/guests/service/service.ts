@@ -1,5 +1,5 @@
 import type { Guest } from "../../../crds/index.ts";
-import { classify, QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../../storage/index.ts";
 import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, StopOptions, Suspects } from "../driver.ts";

@@ -4,7 +4,7 @@
  *
  * Guests under HA are only held back here, and started by their commands. Other guests with `onBoot` are started here, once.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.ts";

@@ -3,7 +3,7 @@
  * runs, and a `Stopped` guest does not.
  */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { waitsForItsTurn } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";

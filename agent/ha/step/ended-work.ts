@@ -1,6 +1,6 @@
 /** Handles work that has ended. It is reported to the CRM, or tried again here. */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { ON_BOOT } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";

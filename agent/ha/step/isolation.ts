@@ -3,7 +3,7 @@
  * Once others have quorum without it, it gives its guests up in order: they end here, then the watchdog is closed, then the Lease is free. So
  * they start elsewhere at once, and nobody is reset.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";

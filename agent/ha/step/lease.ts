@@ -2,7 +2,7 @@
  * Decides about the Lease and the watchdog. The agent holds its Lease under one epoch, with the watchdog armed. It releases both when there is
  * nothing to guard. If somebody took the Lease while guests may run, it lets the watchdog reset the host.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { activeGuests, holdsLease, mayRun, type World, workRuns } from "./world.ts";

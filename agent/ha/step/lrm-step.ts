@@ -11,7 +11,7 @@
  * - A Lease is given back only when no HA guest runs here.
  */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { followBootOrder, noteServedMigrations, startWithoutHa } from "./boot.ts";
 import type { Change } from "./change.ts";
 import { beginWork, giveUpMoves } from "./commands.ts";

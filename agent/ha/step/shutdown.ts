@@ -1,5 +1,5 @@
 /** The ordered stop of the agent or its host. The cluster's shutdown policy decides what happens to the guests. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { release } from "./lease.ts";

@@ -1,5 +1,5 @@
 /** What a decision may look at: what the step was given, and what it has decided so far. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { LrmPolicy } from "./policy.ts";
 import type { DecidedState, LrmEffect, LrmParameters, LrmState, LrmView, Milliseconds } from "./types.ts";
 

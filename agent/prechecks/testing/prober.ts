@@ -2,7 +2,7 @@
  * One side of the checks of the network, for tests in namespaces: `prober.ts PATHS NODES` prints what it finds, one line of JSON a look, until its
  * standard input ends.
  */
-import { systemClock } from "../../../clock.ts";
+import { systemClock } from "../../../lib/clock.ts";
 import { localHost } from "../../host/index.ts";
 import { networkChecks } from "../network-checks.ts";
 import type { Path } from "../paths.ts";

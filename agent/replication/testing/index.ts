@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { systemClock } from "../../../clock.ts";
 import type { ClusterStorage } from "../../../crds/index.ts";
-import { processLog } from "../../../log.ts";
+import { systemClock } from "../../../lib/clock.ts";
+import { processLog } from "../../../lib/log.ts";
 import type { GuestVolume, KeptBranch, StorageDriver, VolumeId } from "../../storage/index.ts";
 import type { StorageHost } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";

@@ -1,4 +1,4 @@
-import type { QuorateError } from "../../../errors.ts";
+import type { QuorateError } from "../../../lib/errors.ts";
 import type { GuestVolume, StorageDriver, Version, VolumeState } from "../../storage/index.ts";
 import { toldVersion } from "../../storage/testing/told-version.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";

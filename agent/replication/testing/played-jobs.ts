@@ -1,7 +1,7 @@
-import { type Clock, systemClock } from "../../../clock.ts";
 import type { Guest, ReplicationJob } from "../../../crds/index.ts";
 import type { KubeClient } from "../../../kube/index.ts";
-import { processLog } from "../../../log.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { processLog } from "../../../lib/log.ts";
 import type { Host } from "../../host/index.ts";
 import { Claims } from "../claims.ts";
 import { JobRunner } from "../job-runner.ts";

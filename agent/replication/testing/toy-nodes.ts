@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Cluster } from "../../../crds/index.ts";
-import { processLog } from "../../../log.ts";
+import { processLog } from "../../../lib/log.ts";
 import { localHost } from "../../host/index.ts";
 import { type GuestVolume, type StorageDriver, Storages } from "../../storage/index.ts";
 import { STORAGE_DRIVERS } from "../../storage/registry.ts";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { agentClient } from "../../../charts/quorate/testing.ts";
-import { type Clock, systemClock } from "../../../clock.ts";
 import { CLUSTER_NODES, type ClusterNode, GUESTS, type Guest } from "../../../crds/index.ts";
 import { startApi } from "../../../crds/testing/index.ts";
-import { type ControlPlane, whyNoControlPlane } from "../../../e2e/controlplane/index.ts";
-import { classify } from "../../../errors.ts";
 import { KubeClient, WatchCache } from "../../../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../../kube/testing/control-plane/index.ts";
 import { timePasses, until } from "../../../kube/testing/until.ts";
-import { processLog } from "../../../log.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import { processLog } from "../../../lib/log.ts";
 import { Admission, OUT_OF_TOUCH_MS } from "./admission.ts";
 
 const skip = whyNoControlPlane() ?? false;

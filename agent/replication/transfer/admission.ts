@@ -1,5 +1,5 @@
 import type { ClusterNode, Guest } from "../../../crds/index.ts";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 
 /** Whether a peer may change this node's copy of a guest. */
 export type Verdict =

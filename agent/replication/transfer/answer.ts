@@ -1,6 +1,6 @@
-import { type Clock, systemClock } from "../../../clock.ts";
-import { classify, QuorateError } from "../../../errors.ts";
-import type { Logger } from "../../../log.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
 import type { Host } from "../../host/index.ts";
 import {
   checkedJob,

@@ -1,7 +1,7 @@
 import { isIP, type TcpSocketConnectOpts } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
-import { type Clock, systemClock } from "../../../clock.ts";
-import { classify, QuorateError } from "../../../errors.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { GuestVolume, JobId, VersionRef, VolumeState } from "../../storage/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
 import type { Compression } from "./compression.ts";

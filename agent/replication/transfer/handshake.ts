@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Dialect } from "./dialect.ts";
 import { list, number, record } from "./schema.ts";
 import { VERSION_1 } from "./version-1.ts";

@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { classify, QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Connection } from "./connection.ts";
 import { Listeners } from "./listeners.ts";
 import { number, record, text } from "./schema.ts";

@@ -1,4 +1,4 @@
-import { classify, type ErrorClass, QuorateError } from "../../../errors.ts";
+import { classify, type ErrorClass, QuorateError } from "../../../lib/errors.ts";
 import { ANY_NODE, checkedLabel, checkedUid, isVersionId } from "../../storage/index.ts";
 import { boolean, list, number, type Of, only, optional, record, type Schema, text, textThat } from "./schema.ts";
 

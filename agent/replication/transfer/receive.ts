@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Arrival, Receiving, ReplicationStorage, StreamOf, VolumeId } from "../../storage/index.ts";
 import { written } from "./batches.ts";

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 
 /**
  * Checks a value in a message. A schema returns only the parts of the value that it names, or throws. `at` is the place of the value in the

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import type { Clock } from "../../../clock.ts";
-import { classify, QuorateError } from "../../../errors.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { VolumeStream } from "../target.ts";
 import { type ChildEnd, childFailure, watchChild, withinStall } from "./child.ts";
 import { BLOCK_BYTES, type Compression, Compressor, stopwatch } from "./compression.ts";

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
-import { classify, QuorateError } from "../../../errors.ts";
-import type { Logger } from "../../../log.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
 import { answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 import { Connection } from "./connection.ts";
 import { type Frame, MAX_REQUEST_BYTES } from "./frames.ts";

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import { classify, QuorateError, type Reason } from "../../../errors.ts";
+import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
 

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { checkedJob, checkedMaker, type JobId, makerOf, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
 import type { CopyMark, VersionRef } from "../version.ts";

@@ -2,7 +2,7 @@
  * Checks what a source sends, command by command. `btrfs receive` does whatever a stream says, as root: it makes devices and writes to them, and it
  * clones from any file of the file system. Source of the numbers: "Send stream format" in the documentation of btrfs, version 1.
  */
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { makerOf, timeInName, type VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
 

@@ -11,7 +11,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { Turns } from "../../turns.ts";
 import type { VolumeState } from "../driver.ts";

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable } from "../disk-file.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";

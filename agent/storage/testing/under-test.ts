@@ -1,7 +1,7 @@
 /** The storage on which the tests of replication run. `QUORATE_STORAGE` chooses it; `make test-long` goes through all. */
 import assert from "node:assert/strict";
-import { Machine, whyNoMachine } from "../../../e2e/machines/machine.ts";
-import { openSsh } from "../../../e2e/machines/ssh.ts";
+import { Machine, whyNoMachine } from "../../../lab/machines/machine.ts";
+import { openSsh } from "../../../lab/machines/ssh.ts";
 import { type Host, localHost, podHost } from "../../host/index.ts";
 import { btrfsMissing, type StorageHost, startBtrfsNode, startZfsFuseHost, zfsFuseMissing } from "./index.ts";
 

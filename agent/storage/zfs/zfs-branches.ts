@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
 import { checkedUid, type JobId, type VolumeId } from "../names.ts";
 import type { VersionRef } from "../version.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { classify, QuorateError, type Reason } from "../../../errors.ts";
+import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
 import { CommandError, type Host, type RunResult } from "../../host/index.ts";
 import type { Ability } from "../driver.ts";
 

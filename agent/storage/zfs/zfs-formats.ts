@@ -1,6 +1,6 @@
 /** The two ways in which a dataset holds a disk: as a file in a file system, or as a block device (zvol). */
 import { setTimeout as delay } from "node:timers/promises";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";

@@ -1,4 +1,4 @@
-import { classify } from "../../../errors.ts";
+import { classify } from "../../../lib/errors.ts";
 import { type JobId, snapshotJob } from "../names.ts";
 import type { ZfsCli } from "./zfs-cli.ts";
 

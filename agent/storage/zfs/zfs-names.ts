@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { branchName } from "../kept-branches.ts";
 import { type VolumeId, volumeName } from "../names.ts";
 

@@ -1,4 +1,4 @@
-import { classify, QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import { checkedJob, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";

@@ -1,4 +1,4 @@
-import { classify, QuorateError } from "../../../errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
 import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";

@@ -3,7 +3,7 @@
  * (`nvpair_t` in sys/nvpair.h). It is read here, because `zfs send -nv` prints it in a form that a name with line breaks could forge.
  */
 import { inflateSync } from "node:zlib";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
 import type { Step } from "../replication-storage.ts";
 import type { Properties, ZfsCli } from "./zfs-cli.ts";

@@ -1,4 +1,4 @@
-import { classify } from "../../../errors.ts";
+import { classify } from "../../../lib/errors.ts";
 import { snapshotJob, type VolumeId } from "../names.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, type ZfsCli } from "./zfs-cli.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";

@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
 import { makerOf, type VolumeId } from "../names.ts";
 import type { Version } from "../version.ts";

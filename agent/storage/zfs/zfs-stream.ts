@@ -1,4 +1,4 @@
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { StreamOf } from "../replication-storage.ts";
 import type { Properties } from "./zfs-cli.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { requireStreamOf } from "./zfs-stream.ts";

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { ClusterStorage } from "../../../crds/index.ts";
-import { QuorateError } from "../../../errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";

@@ -1,5 +1,5 @@
 /** Which guests are under HA, and as which objects. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { AnyChange, Drop } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { GuestRecord, GuestView, LeftBehind } from "./types.ts";

@@ -6,7 +6,7 @@
  * Order contract: see CrmEffect. A Lease that `takeLease` took is seen in the view of the next step (`sameRound`), never assumed.
  */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { adoptNew, followObjects } from "./adoption.ts";
 import type { GuestChange } from "./change.ts";
 import { followDisarm, isSuspended } from "./disarm.ts";

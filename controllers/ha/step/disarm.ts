@@ -2,7 +2,7 @@
  * Disarming the whole cluster, for work on its network: guests are frozen, or left alone, and agents close their watchdogs. It
  * waits for what is under way. Nodes that are offline do not hold it up.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { DecidedState, DisarmRecord, GuestRecord } from "./types.ts";

@@ -2,7 +2,7 @@
  * The next state of the CRM while a step makes it. Decisions look at it as a `World` and return changes; `take` is the only place
  * where a change becomes true.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
 import { type AnyChange, type Change, recordAfter } from "./change.ts";
 import { haEvent } from "./events.ts";

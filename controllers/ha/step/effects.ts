@@ -1,5 +1,5 @@
 /** The effects of a step, from its draft, in the order that `CrmEffect` demands. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Draft } from "./draft.ts";
 import { byPriority } from "./priority.ts";
 import type { CrmEffect, CrmState } from "./types.ts";

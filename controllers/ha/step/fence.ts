@@ -1,5 +1,5 @@
 /** Fences nodes. A lost node is fenced as soon as the CRM holds its Lease. Only then do its guests go from `Fence` to `Recovery`, all at once. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { CrmEffect, NodeView } from "./types.ts";

@@ -2,7 +2,7 @@
  * The state machine of one guest: what its state becomes, given its node, what its user wants and what its agent answered. Each state
  * has rules. They are asked in order, and the first that has something to say decides.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";

@@ -1,5 +1,5 @@
 /** Moves of a guest: chosen by the rules of placement, carried out by its agent, tried again after a pause. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { answerOf } from "./answers.ts";
 import { type Change, type RecordFields, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";

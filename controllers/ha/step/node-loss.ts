@@ -1,5 +1,5 @@
 /** A guest whose node is lost, away, or about to restart. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
 import { type Change, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";

@@ -1,5 +1,5 @@
 /** The state machine of the nodes, by what the membership reports and the agents say. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { NodeChange } from "./change.ts";
 import type { CrmView, Milliseconds, NodeState, NodeView } from "./types.ts";
 import type { World } from "./world.ts";

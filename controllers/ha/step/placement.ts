@@ -1,5 +1,5 @@
 /** Chooses the node of a guest. Small rules follow each other, and each one decides or leaves fewer candidates. Their order is the policy. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { GuestRecord, GuestView } from "./types.ts";
 import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";

@@ -1,5 +1,5 @@
 /** Who comes first when many guests are decided on at once. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { CrmView } from "./types.ts";
 
 /** @returns the same ids, those with a higher priority first. Equal ones keep their order. */

@@ -3,7 +3,7 @@
  * is checked again.
  */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { AnyChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import { keepApart, onlineClasses, spreadOut } from "./placement.ts";

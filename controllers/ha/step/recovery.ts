@@ -1,5 +1,5 @@
 /** Recovery: chooses the new node of a guest whose node is fenced. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";

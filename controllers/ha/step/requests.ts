@@ -1,5 +1,5 @@
 /** Requests of operators. Each is checked when it arrives, then queued at the guest, and carried out when the guest's state allows it. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";

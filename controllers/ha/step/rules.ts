@@ -2,7 +2,7 @@
  * Compiles the users' rules into the rules in force. A rule that cannot hold is dropped with a reason. Rules that contradict each other are all
  * dropped, so that the result does not depend on their order.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { DroppedRule, Group, Rule } from "./types.ts";
 

@@ -3,7 +3,7 @@
  * started, moved or recovered until every node has said what runs on it, or can no longer run anything. Then the records follow what really
  * runs.
  */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, Milliseconds, StoreWentBackRecord } from "./types.ts";

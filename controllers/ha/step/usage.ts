@@ -5,7 +5,7 @@
  * are being started there. A moving guest counts on its source and its target.
  */
 
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import { topsis } from "./topsis.ts";
 import type { CrmView, GuestRecord, GuestView } from "./types.ts";
 

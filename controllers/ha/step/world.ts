@@ -1,5 +1,5 @@
 /** What a decision may look at: what the step was given, and what it has decided so far. */
-import { named } from "../../../named.ts";
+import { named } from "../../../lib/named.ts";
 import type { CrmPolicy } from "./policy.ts";
 import type { CompiledRules } from "./rules.ts";
 import type {

@@ -20,8 +20,6 @@ import {
   REPLICATION_JOBS,
 } from "../../../crds/index.ts";
 import { withDefaults } from "../../../crds/testing/validate.ts";
-import type { ControlPlane } from "../../../e2e/controlplane/index.ts";
-import { classify } from "../../../errors.ts";
 import {
   createLease,
   EVENTS,
@@ -36,8 +34,10 @@ import {
   rfc3339,
   takeLease,
 } from "../../../kube/index.ts";
+import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
 import { ManualClock } from "../../../kube/testing/index.ts";
-import { processLog } from "../../../log.ts";
+import { classify } from "../../../lib/errors.ts";
+import { processLog } from "../../../lib/log.ts";
 import { MemoryApi } from "../../../simulator/api/memory-api.ts";
 import { startApi } from "../../membership/testing/index.ts";
 import type { ClusterObjects } from "../index.ts";

@@ -1,4 +1,4 @@
-import { fingerprintOf, sealKey } from "../../../corosync-key.ts";
+import { fingerprintOf, sealKey } from "../../../corosync/key/index.ts";
 import { CLUSTERS, COROSYNC_KEYS, KEYS_NAMESPACE, nextKeyOf, WANTED_KEY, type WantedKey } from "../../../crds/index.ts";
 import { type ConfigMap, type KubeApi, SECRETS } from "../../../kube/index.ts";
 

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { pino } from "pino";
-import { type Clock, systemClock } from "../../../clock.ts";
 import {
   CLUSTER_NODES,
   CLUSTER_UID,
@@ -21,9 +20,10 @@ import {
   type ResourceType,
   type SoughtOnHost,
 } from "../../../crds/index.ts";
-import { type ControlPlane, startControlPlane } from "../../../e2e/controlplane/index.ts";
-import { classify } from "../../../errors.ts";
 import { CONFIG_MAPS, createLease, type KubeApi, LEASES, renewLease } from "../../../kube/index.ts";
+import { type ControlPlane, startControlPlane } from "../../../kube/testing/control-plane/index.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
 import { type ControllerParts, type RunningController, runController } from "../../runtime/index.ts";
 import { type MembershipOptions, membershipController } from "../controller.ts";
 import type { Published } from "../index.ts";

@@ -1,6 +1,6 @@
 import { connect, createServer, type TLSSocket } from "node:tls";
-import { systemClock } from "../../../../clock.ts";
-import { classify, QuorateError } from "../../../../errors.ts";
+import { systemClock } from "../../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { localHost } from "../../../host/index.ts";
 import type { CopyMark, StorageDriver, VolumeRef, VolumeState } from "../../../storage/index.ts";
 import type { VolumeStream } from "../../target.ts";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { QuorateError } from "../../../../errors.ts";
+import { QuorateError } from "../../../../lib/errors.ts";
 import {
   type Arrival,
   type Command,

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { QuorateError } from "../../../../errors.ts";
+import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { ensureDiskFile } from "../../disk-file.ts";
 import { marksOfTakeOver } from "../../guarantee.ts";

@@ -1,0 +1,329 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, normalize } from "node:path";
+import { describe, it } from "node:test";
+import { parseSync } from "oxc-parser";
+
+/** The rules of the house, as CONTRIBUTING.md tells them: which room may touch what, and how long a function may be. */
+
+const root = join(import.meta.dirname, "..");
+
+interface Import {
+  /** Nothing is loaded for it. */
+  readonly isType: boolean;
+  /** A file of the house by its path from the root, or the name of a package. */
+  readonly of: string;
+  readonly line: number;
+}
+
+interface Source {
+  readonly file: string;
+  readonly text: string;
+  readonly imports: readonly Import[];
+  readonly functions: readonly { readonly name: string; readonly line: number; readonly lines: number }[];
+}
+
+const sources = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.ts"], {
+  cwd: root,
+  encoding: "utf8",
+})
+  .split("\n")
+  .filter((file) => file !== "" && existsSync(join(root, file)))
+  .map(readSource);
+
+const isTest = (file: string) => /\.test\.ts$/.test(file) || /(^|\/)testing(\/|\.ts$)/.test(file);
+const isIn = (file: string, folder: string) => file.startsWith(`${folder}/`);
+/** Folders that only a checkout has. */
+const DEVELOPMENT = /^(e2e|bench|lab|image|tools)\//;
+const shipped = sources.filter(({ file }) => !isTest(file) && !DEVELOPMENT.test(file));
+const ROOMS_OF_THE_PROGRAM = [
+  "agent",
+  "controllers",
+  "corosync",
+  "crds",
+  "keeper",
+  "kube",
+  "plugin",
+  "simulator",
+  "timeline",
+];
+
+describe("the rules of the house", () => {
+  it("a folder with a door is entered by its door", () => {
+    const past = sources
+      .filter(({ file }) => !isTest(file))
+      .flatMap(({ file, imports }) =>
+        imports
+          .filter(({ of }) => isPastTheDoor(file, of))
+          .map(({ of, line }) => `${file}:${line} imports ${of}, which is behind ${dirname(of)}/index.ts`),
+      );
+    assert.deepEqual(past, []);
+  });
+
+  it("no circle of imports, of types neither", () => {
+    assert.deepEqual(circles(new Map(shipped.map(({ file, imports }) => [file, imports.map(({ of }) => of)]))), []);
+  });
+
+  const mayTouch: readonly { readonly room: string; readonly only: readonly RegExp[]; readonly because: string }[] = [
+    {
+      room: "crds",
+      only: [
+        /^crds\//,
+        /^kube\/index\.ts$/,
+        /^lib\/(errors|named)\.ts$/,
+        /^node:(fs|path)$/,
+        /^(js-yaml|json-schema-to-typescript)$/,
+      ],
+      because: "the API is what all others read; of kube/ it has the shape of an object",
+    },
+    {
+      room: "kube",
+      only: [
+        /^kube\//,
+        /^crds\/index\.ts$/,
+        /^lib\/(errors|clock|log|named)\.ts$/,
+        /^node:/,
+        /^(@kubernetes\/client-node|js-yaml|prom-client)$/,
+      ],
+      because: "it knows the Kubernetes API, and nothing of what is decided",
+    },
+    {
+      room: "controllers/ha/step",
+      only: [/^controllers\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
+      because: "a decision is a function of plain data",
+    },
+    {
+      room: "corosync/conf",
+      only: [/^corosync\/conf\//, /^lib\/errors\.ts$/],
+      because: "a text is read and written the same everywhere",
+    },
+    { room: "timeline", only: [/^timeline\//], because: "it draws what it is given" },
+    {
+      room: "agent/ha/step",
+      only: [/^agent\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
+      because: "a decision is a function of plain data",
+    },
+    {
+      room: "keeper",
+      only: [/^keeper\//, /^lib\/(clock|log|errors)\.ts$/, /^node:/, /^koffi$/, /^pino$/],
+      because: "what ends a host must not depend on what breaks more often than it",
+    },
+    {
+      room: "controllers",
+      only: [
+        /^controllers\//,
+        /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
+        /^lib\/(errors|clock|log|named)\.ts$/,
+        /^node:/,
+        /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
+      ],
+      because: "controllers know hosts by what these write",
+    },
+    {
+      room: "agent",
+      only: [
+        /^agent\//,
+        /^(crds|kube|keeper|corosync\/(conf|key))\/index\.ts$/,
+        /^lib\/(errors|clock|log|named|networks)\.ts$/,
+        /^node:/,
+        /^(@peculiar\/x509|execa|koffi|reflect-metadata)$/,
+      ],
+      because: "agents know controllers by what these write",
+    },
+  ];
+  for (const { room, only, because } of mayTouch) {
+    it(`${room}/ imports only what it may: ${because}`, () => {
+      const others = shipped
+        .filter(({ file }) => isIn(file, room))
+        .flatMap(({ file, imports }) =>
+          imports.filter(({ of }) => !only.some((may) => may.test(of))).map(({ of, line }) => `${file}:${line} ${of}`),
+        );
+      assert.deepEqual(others, []);
+    });
+  }
+
+  it("the pure rooms know no clock, no chance and no world", () => {
+    const impure = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|process\.|performance\.|systemClock)/;
+    const found = shipped
+      .filter(({ file }) => isIn(file, "controllers/ha/step") || isIn(file, "agent/ha/step"))
+      .flatMap(({ file, text }) =>
+        text.split("\n").flatMap((line, index) => (impure.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
+      );
+    assert.deepEqual(found, []);
+  });
+
+  it("controllers know time and chance as what they are given", () => {
+    const own = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|setImmediate|randomUUID|performance\.)/;
+    const found = shipped
+      .filter(({ file }) => isIn(file, "controllers"))
+      .flatMap(({ file, text }) =>
+        text.split("\n").flatMap((line, index) => (own.test(line) ? [`${file}:${index + 1} ${line.trim()}`] : [])),
+      );
+    assert.deepEqual(found, []);
+  });
+
+  it("in the agent, only agent/host touches files and starts processes", () => {
+    const found = shipped
+      .filter(({ file }) => isIn(file, "agent") && !isIn(file, "agent/host"))
+      .flatMap(({ file, imports }) =>
+        imports
+          .filter(({ of, isType }) => !isType && /^(node:(fs|fs\/promises|child_process)|execa)$/.test(of))
+          .map(({ of, line }) => `${file}:${line} ${of}`),
+      );
+    assert.deepEqual(found, []);
+  });
+
+  it("what is shipped imports no double, no test and no lab", () => {
+    const found = shipped
+      .filter(({ file }) => file !== "bin/main.ts")
+      .flatMap(({ file, imports }) =>
+        imports.filter(({ of }) => isTest(of) || DEVELOPMENT.test(of)).map(({ of, line }) => `${file}:${line} ${of}`),
+      );
+    assert.deepEqual(found, []);
+  });
+
+  it("the product's folders, with their tests, import nothing from e2e/", () => {
+    const found = sources
+      .filter(({ file }) => !/^(e2e|bench)\//.test(file))
+      .flatMap(({ file, imports }) => imports.filter(({ of }) => isIn(of, "e2e")).map(({ of }) => `${file} ${of}`));
+    assert.deepEqual(found, []);
+  });
+
+  it("doubles live in folders named testing", () => {
+    const found = sources
+      .filter(({ file }) => !isTest(file))
+      .flatMap(({ file, text }) =>
+        [...text.matchAll(/\bclass ((Fake|Manual|Played|Stub|Mock)\w*)/g)].map(([, name]) => `${file} ${name}`),
+      );
+    assert.deepEqual(found, []);
+  });
+
+  it("one place takes fields from other field managers", () => {
+    const found = shipped
+      .filter(
+        ({ file, text }) =>
+          /^(agent|controllers|kube|plugin)\//.test(file) && /fieldManager[^;]*force: true/s.test(text),
+      )
+      .map(({ file }) => file);
+    assert.deepEqual(found, ["kube/write.ts"]);
+  });
+
+  it("a reason of an error is listed once, so that it has one class, and is used", () => {
+    const [table = ""] = /const REASONS = .*? as const/s.exec(readFileSync(join(root, "lib/errors.ts"), "utf8")) ?? [];
+    const listed = [...table.matchAll(/"(\w+)"/g)].map(([, reason = ""]) => reason);
+    const twice = listed.filter((reason, index) => listed.indexOf(reason) !== index);
+    const others = shipped.concat(sources.filter(({ file }) => DEVELOPMENT.test(file) || isIn(file, "kube/testing")));
+    const text = others.flatMap((source) => (source.file === "lib/errors.ts" ? [] : [source.text])).join("\n");
+    const unused = [...new Set(listed)].filter((reason) => !text.includes(`"${reason}"`));
+    assert.deepEqual({ twice, unused }, { twice: [], unused: [] });
+  });
+
+  it("controllers write by one executor, which knows the table of writers", () => {
+    const direct = /\b(client|api)\.(apply|applyStatus|mergePatch|create|replace|delete)\(|\bexecuteApply\b/;
+    const found = shipped
+      .filter(({ file }) => isIn(file, "controllers") && file !== "controllers/runtime/execute.ts")
+      .filter(({ text }) => direct.test(text) || /\bexecute\b[^;]*\} from "[./]*kube\/index\.ts"/.test(text))
+      .map(({ file }) => file);
+    assert.deepEqual(found, []);
+  });
+
+  it("a function has at most 70 lines", () => {
+    const long = shipped
+      .filter(({ file }) => ROOMS_OF_THE_PROGRAM.some((room) => isIn(file, room)))
+      .flatMap(({ file, functions }) =>
+        functions.filter(({ lines }) => lines > 70).map(({ name, line, lines }) => `${file}:${line} ${name}: ${lines}`),
+      );
+    assert.deepEqual(long, []);
+  });
+
+  it("unit and API tests wait for conditions, never for time to pass", () => {
+    const found = sources
+      .filter(({ file }) => /\.test\.ts$/.test(file) && !/\.(host|lab)\.test\.ts$/.test(file))
+      .flatMap(({ file, text }) =>
+        text
+          .split("\n")
+          .flatMap((line, index) =>
+            /await (delay|sleep|setTimeout|systemClock\.sleep)\(/.test(line)
+              ? [`${file}:${index + 1} ${line.trim()}`]
+              : [],
+          ),
+      );
+    assert.deepEqual(found, []);
+  });
+});
+
+/** Whether the import bypasses the index.ts of another folder. Tests and their doubles may do that. */
+function isPastTheDoor(file: string, of: string): boolean {
+  if (!of.includes("/") || isTest(of) || dirname(of) === dirname(file)) return false;
+  // A folder within a folder may use the files around it.
+  if (isIn(file, dirname(of))) return false;
+  if (/\/(index|main|command)\.ts$/.test(of) || /(^|\/)generate\.ts$/.test(file)) return false;
+  return existsSync(join(root, dirname(of), "index.ts"));
+}
+
+function circles(graph: ReadonlyMap<string, readonly string[]>): string[] {
+  const found: string[] = [];
+  const done = new Set<string>();
+  const visit = (file: string, way: readonly string[]) => {
+    const at = way.indexOf(file);
+    if (at >= 0) found.push([...way.slice(at), file].join(" -> "));
+    if (at >= 0 || done.has(file)) return;
+    for (const next of graph.get(file) ?? []) visit(next, [...way, file]);
+    done.add(file);
+  };
+  for (const file of graph.keys()) visit(file, []);
+  return found;
+}
+
+function readSource(file: string): Source {
+  const text = readFileSync(join(root, file), "utf8");
+  const { program, module } = parseSync(file, text);
+  const lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
+  const lineAt = (offset: number) => {
+    let low = 0;
+    for (let high = lineStarts.length; low + 1 < high; ) {
+      const middle = (low + high) >> 1;
+      if ((lineStarts[middle] ?? 0) <= offset) low = middle;
+      else high = middle;
+    }
+    return low + 1;
+  };
+  const named = [
+    ...module.staticImports.map(({ moduleRequest, entries }) => ({
+      ...moduleRequest,
+      isType: entries.length > 0 && entries.every((entry) => entry.isType),
+    })),
+    ...module.staticExports.flatMap(({ entries }) =>
+      entries.flatMap(({ moduleRequest, isType }) => (moduleRequest === null ? [] : [{ ...moduleRequest, isType }])),
+    ),
+  ];
+  const imports = named.map(({ value, start, isType }) => ({
+    of: value.startsWith(".") ? normalize(join(dirname(file), value)) : value,
+    line: lineAt(start),
+    isType,
+  }));
+  const functions: { name: string; line: number; lines: number }[] = [];
+  walk(program, "", (node, name) => {
+    const line = lineAt(node.start);
+    functions.push({ name: name || "a function", line, lines: lineAt(node.end) - line + 1 });
+  });
+  return { file, text, imports, functions };
+}
+
+interface Node {
+  readonly type: string;
+  readonly start: number;
+  readonly end: number;
+  readonly id?: { readonly name?: string } | null;
+  readonly key?: { readonly name?: string };
+}
+
+function walk(value: unknown, name: string, onFunction: (node: Node, name: string) => void): void {
+  if (Array.isArray(value)) for (const each of value) walk(each, name, onFunction);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return;
+  const node = value as Node;
+  const own = node.id?.name ?? node.key?.name ?? name;
+  if (/^(FunctionDeclaration|FunctionExpression|ArrowFunctionExpression)$/.test(node.type)) onFunction(node, own);
+  for (const each of Object.values(value)) walk(each, own, onFunction);
+}

@@ -1,0 +1,130 @@
+import { createHash } from "node:crypto";
+import { existsSync, globSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { QuorateError } from "../lib/errors.ts";
+import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
+import { lastLines, run } from "./run.ts";
+
+const SUITE = "bookworm";
+const BUILD_TIMEOUT_MS = 40 * 60_000;
+
+const PACKAGES = [
+  ...["systemd-sysv", "dbus", "kmod", "procps", "psmisc", "less", "iproute2", "iputils-ping", "ca-certificates"],
+  ...["corosync", "corosync-qdevice", "corosync-qnetd"],
+  ...["zfs-fuse", "btrfs-progs", "e2fsprogs"],
+  ...["qemu-system-x86", "qemu-utils", "lxc"],
+  ...["runc", "iptables", "nftables"],
+  ...["socat", "openssl", "zstd"],
+  ...["fence-agents", "ipmitool"],
+];
+
+/** Installed, but started by nobody unless told so: making them a cluster is Quorate's business. */
+const DISABLED = ["corosync.service", "corosync-qnetd.service", "corosync-qdevice.service"];
+const REMOVED = ["etc/corosync/corosync.conf"];
+
+const LEFT_OUT = ["/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*"];
+
+type Recipe = ReturnType<typeof recipeWith>;
+
+/** Everything that decides what the root holds: a change of it makes another root. */
+function recipeWith(more: readonly string[]) {
+  return {
+    suite: SUITE,
+    packages: [...PACKAGES, ...more],
+    leftOut: LEFT_OUT,
+    disabled: [...DISABLED, ...more.map((name) => `${name}.service`)],
+    removed: REMOVED,
+  };
+}
+
+/**
+ * The folder of a whole Debian with everything a host needs, as a read-only lower layer for the hosts' overlays.
+ * Built once (half a minute and 350 MB), then kept in the cache.
+ *
+ * @param more packages that only some labs need. They get a root of their own, and nobody starts the services named after them
+ * @throws QuorateError `environment` when it cannot be built.
+ */
+export async function ensureDebianRoot(progress: Progress, more: readonly string[] = []): Promise<string> {
+  const recipe = recipeWith(more);
+  const key = createHash("sha256").update(JSON.stringify(recipe)).digest("hex").slice(0, 12);
+  const root = join(cacheFolder("lab-roots"), `debian-${SUITE}-${key}`);
+  if (existsSync(root)) return root;
+  const onWait = (holder: number) => progress(`process ${holder} builds the hosts' Debian; waiting for it`);
+  await withLock(`${cacheFolder("lab-roots")}/build.lock`, onWait, async () => {
+    if (existsSync(root)) return;
+    progress(`building the hosts' Debian (${SUITE}, ${recipe.packages.length} packages and what they need), once`);
+    const unfinished = `${root}.building`;
+    rmSync(unfinished, { recursive: true, force: true });
+    await build(unfinished, recipe, progress);
+    renameSync(unfinished, root);
+  });
+  return root;
+}
+
+async function build(folder: string, recipe: Recipe, progress: Progress): Promise<void> {
+  const began = Date.now();
+  await bootstrapDebian(folder, recipe.packages, progress);
+  for (const unit of recipe.disabled) {
+    for (const link of globSync(`etc/systemd/system/*.wants/${unit}`, { cwd: folder })) rmSync(join(folder, link));
+  }
+  for (const file of REMOVED) rmSync(join(folder, file));
+  progress(`built the hosts' Debian in ${Math.round((Date.now() - began) / 1000)} s`);
+}
+
+/**
+ * Makes a folder with a small Debian, these packages and what they need.
+ * @param components of the archive, beside `main`
+ * @throws QuorateError RootNotBuilt, NoPackageSource
+ */
+export async function bootstrapDebian(
+  folder: string,
+  packages: readonly string[],
+  progress: Progress,
+  components: readonly string[] = [],
+): Promise<void> {
+  const onLine = (line: string) => {
+    if (line.startsWith("I: ")) progress(`  ${line.slice(3)}`);
+  };
+  const options = [
+    "--mode=root",
+    "--variant=minbase",
+    '--aptopt=APT::Install-Recommends "false"',
+    '--aptopt=Acquire::Languages "none"',
+    "--dpkgopt=force-unsafe-io",
+    ...LEFT_OUT.map((path) => `--dpkgopt=path-exclude=${path}`),
+    `--include=${packages.join(",")}`,
+  ];
+  const input = (await aptSources()).map((source) => [source, ...components].join(" ")).join("\n");
+  try {
+    await run(["mmdebstrap", ...options, SUITE, folder, "-"], { input, timeoutMs: BUILD_TIMEOUT_MS, onLine });
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    const said = lastLines(error instanceof Error ? error.message : String(error), 8);
+    throw new QuorateError("RootNotBuilt", `the hosts' Debian could not be built: ${said}`, {
+      cause: error,
+    });
+  }
+  // An empty file: each host has its own identity. A missing one would make systemd take this for a first boot.
+  writeFileSync(join(folder, "etc/machine-id"), "");
+  writeFileSync(join(folder, "etc/fstab"), "");
+}
+
+/** The sources of this machine for the suite, so that a machine with a mirror of its own uses that. @throws QuorateError NoPackageSource */
+async function aptSources(): Promise<string[]> {
+  const format = "$" + "(ORIGIN)\t$" + "(REPO_URI)\t$" + "(RELEASE)\t$" + "(COMPONENT)";
+  const { stdout } = await run(["apt-get", "indextargets", "--format", format, "Created-By: Packages"], {
+    exitCodes: [0, 100],
+  });
+  const own = stdout
+    .split("\n")
+    .map((line) => line.split("\t"))
+    .filter(
+      ([origin, , release, component]) => origin === "Debian" && release?.startsWith(SUITE) && component === "main",
+    )
+    .map(([, uri, release]) => `deb ${uri} ${release} main`);
+  if (own.length > 0) return [...new Set(own)];
+  throw new QuorateError(
+    "NoPackageSource",
+    `apt on this machine has no source of Debian ${SUITE}, from which the hosts of a lab are made; add one and run apt-get update`,
+  );
+}

@@ -1,0 +1,340 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join, resolve } from "node:path";
+import { execa } from "execa";
+import { load, loadAll } from "js-yaml";
+import {
+  API_VERSION,
+  type Cluster,
+  type ClusterNode,
+  type Guest,
+  type HAResource,
+  type RecoveryPoint,
+  type ReplicationJob,
+} from "../../crds/index.ts";
+import { buildImage } from "../../image/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { ensureBinaries } from "../../tools/index.ts";
+import { type Lab, type LabHost, waitFor } from "../index.ts";
+
+const ROOT = resolve(import.meta.dirname, "../..");
+
+/** A policy of the API server: with it, a Cluster works in a lab as the documentation and the examples have it. */
+export const PLAIN_CLUSTERS = join(import.meta.dirname, "plain-clusters.yaml");
+
+/** Where the examples live: the namespace that is their cluster. */
+export const NAMESPACE = "lab";
+
+/** A lab with the chart installed: what a test or the demo does with it as an administrator. */
+export class Installed {
+  readonly lab: Lab;
+  /** Path of the archive of the image it was installed from. */
+  readonly image: string;
+
+  private constructor(lab: Lab, image: string) {
+    this.lab = lab;
+    this.image = image;
+  }
+
+  /** Builds the image, gives it to every host, and installs the chart as its documentation says. */
+  static async install(
+    lab: Lab,
+    options: { progress?: (line: string) => void; values?: readonly string[] } = {},
+  ): Promise<Installed> {
+    const progress = options.progress ?? (() => undefined);
+    const [{ helm }, image] = await Promise.all([
+      ensureBinaries(["helm"], progress),
+      buildImage({ progress, tag: `quorate/quorate:lab-${Date.now().toString(36)}` }),
+    ]);
+    if (helm === undefined) throw new QuorateError("NoHelm", "helm could not be built");
+    await lab.kubectl(["apply", "-f", PLAIN_CLUSTERS]);
+    await lab.loadImage(image.archive);
+    const repository = image.name.slice(0, image.name.lastIndexOf(":"));
+    const tag = image.name.slice(image.name.lastIndexOf(":") + 1);
+    // The lab has no kube-proxy: its pods reach the API server by its address in the lab's network.
+    const api = new URL(
+      (load(readFileSync(lab.controlPlane.kubeconfig, "utf8")) as { clusters: { cluster: { server: string } }[] })
+        .clusters[0]?.cluster.server ?? "",
+    );
+    const values = [
+      `image.repository=${repository}`,
+      `image.tag=${tag}`,
+      "image.pullPolicy=Never",
+      `apiServer.host=${api.hostname}`,
+      `apiServer.port=${api.port}`,
+      "controllers.hostNetwork=true",
+      ...(options.values ?? []),
+    ];
+    const sets = values.flatMap((value) => ["--set", value]);
+    const chart = [
+      "upgrade",
+      "--install",
+      "quorate",
+      join(ROOT, "charts/quorate"),
+      "--namespace",
+      "quorate-system",
+      "--create-namespace",
+    ];
+    await execa(helm, [...chart, "--kubeconfig", lab.kubeconfig, "--wait", "--timeout", "120s", ...sets], {
+      timeout: 150_000,
+    });
+    await untilClustersAreTaken(lab);
+    return new Installed(lab, image.archive);
+  }
+
+  /** As the documentation of the chart says; objects and their kinds stay. */
+  async uninstall(): Promise<void> {
+    const { helm = "helm" } = await ensureBinaries(["helm"]);
+    const command = [
+      "uninstall",
+      "quorate",
+      "--namespace",
+      "quorate-system",
+      "--kubeconfig",
+      this.lab.kubeconfig,
+      "--wait",
+      "--timeout",
+      "120s",
+    ];
+    await execa(helm, command, { timeout: 150_000 });
+  }
+
+  /** kubectl in the namespace of the examples. */
+  kubectl(args: readonly string[], options: { input?: string; timeoutMs?: number } = {}): Promise<string> {
+    return this.lab.kubectl(["--namespace", NAMESPACE, ...args], options);
+  }
+
+  async get<T>(kind: string, name: string): Promise<T> {
+    return JSON.parse(await this.kubectl(["get", kind, name, "-o", "json"])) as T;
+  }
+
+  /** Applies objects of Quorate in the namespace of the examples. */
+  async apply(...objects: readonly Manifest[]): Promise<void> {
+    const documents = objects.map((object) => JSON.stringify({ apiVersion: API_VERSION, ...object }));
+    await this.kubectl(["apply", "-f", "-"], { input: documents.join("\n---\n") });
+  }
+
+  async patch(kind: string, name: string, spec: object): Promise<void> {
+    await this.kubectl(["patch", kind, name, "--type=merge", "-p", JSON.stringify({ spec })]);
+  }
+
+  /** `kubectl quorate` in the namespace of the examples. @returns what it printed */
+  async plugin(...args: readonly string[]): Promise<string> {
+    const options = { env: { KUBECONFIG: this.lab.kubeconfig }, timeout: 120_000 };
+    return (await execa(join(ROOT, "bin/kubectl-quorate"), [...args, "-n", NAMESPACE], options)).stdout;
+  }
+
+  /** Gives hosts to the cluster, and applies their ClusterNodes. Returns at once. */
+  async addNodes(names: readonly string[]): Promise<void> {
+    await this.#assign(names);
+    await this.apply(...names.map((name) => ({ kind: "ClusterNode", metadata: { name } })));
+  }
+
+  async #assign(hosts: readonly string[]): Promise<void> {
+    await this.lab.kubectl(["label", "node", ...hosts, "--overwrite", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
+  }
+
+  /** Gives all hosts to the examples, or those that are named, and applies them. @param options.folder of the examples ["examples"] */
+  async applyExamples(
+    change: (object: Manifest) => Manifest | undefined = (object) => object,
+    options: { folder?: string; hosts?: readonly string[] } = {},
+  ): Promise<void> {
+    const { folder = "examples", hosts = ["--all"] } = options;
+    const objects = readdirSync(join(ROOT, folder))
+      .filter((file) => file.endsWith(".yaml"))
+      .sort()
+      .flatMap((file) => loadAll(readFileSync(join(ROOT, folder, file), "utf8")) as Manifest[])
+      .flatMap((object) => change(object) ?? []);
+    // Hosts outside of Kubernetes have no Node.
+    await this.#assign(hosts);
+    await this.lab.kubectl(["apply", "-f", "-"], {
+      input: objects.map((object) => JSON.stringify(object)).join("\n---\n"),
+    });
+  }
+
+  /** Applies the Cluster of the examples with these settings, and its nodes, but no guest. */
+  applyCluster(spec: object): Promise<void> {
+    return this.applyExamples((object) => {
+      if (object.kind === "Cluster") return { ...object, spec: { ...object.spec, ...spec } };
+      return ["Namespace", "ClusterNode"].includes(object.kind) ? object : undefined;
+    });
+  }
+
+  /** `kubectl diff` of the examples finds nothing: what users have in Git stays true. @throws QuorateError with the difference */
+  async requireNoDiff(folder = "examples"): Promise<void> {
+    await this.lab.kubectl(["diff", "-f", join(ROOT, folder)]);
+  }
+
+  untilQuorate(deadlineMs: number): Promise<void> {
+    return this.untilCondition("Quorate", deadlineMs);
+  }
+
+  /** Of the Cluster. */
+  async untilCondition(type: string, deadlineMs: number): Promise<void> {
+    await this.lab
+      .kubectl(
+        [
+          "wait",
+          "--namespace",
+          NAMESPACE,
+          `--for=condition=${type}`,
+          "cluster/lab",
+          `--timeout=${Math.round(deadlineMs / 1000)}s`,
+        ],
+        { timeoutMs: deadlineMs + 10_000 },
+      )
+      .catch((error: unknown) => this.#explain(error));
+  }
+
+  /** Throws the error again, with what the objects say that are not ready. */
+  async #explain(error: unknown): Promise<never> {
+    const said = '{range .items[*]}{.kind}/{.metadata.name}: {.status.conditions[?(@.status!="True")].message}; {end}';
+    const kinds = "haresources,guests,clusters,clusternodes";
+    const found = await this.kubectl(["get", kinds, "-o", `jsonpath=${said}`]).catch(String);
+    const failure = classify(error);
+    throw new QuorateError(failure, `${failure.message}; ${found}`, { cause: error });
+  }
+
+  cluster(): Promise<Cluster> {
+    return this.get("cluster", "lab");
+  }
+  node(name: string): Promise<ClusterNode> {
+    return this.get("clusternode", name);
+  }
+  guest(name = "web1"): Promise<Guest> {
+    return this.get("guest", name);
+  }
+  resource(name = "web1"): Promise<HAResource> {
+    return this.get("haresource", name);
+  }
+  job(name: string): Promise<ReplicationJob> {
+    return this.get("replicationjob", name);
+  }
+  async jobs(): Promise<ReplicationJob[]> {
+    return (JSON.parse(await this.kubectl(["get", "replicationjobs", "-o", "json"])) as { items: ReplicationJob[] })
+      .items;
+  }
+
+  /** Waits until the node has at least so many, and its agent has described them. */
+  untilRecoveryPoints(node: string, count: number): Promise<RecoveryPoint[]> {
+    const found = async () => {
+      const { items } = JSON.parse(await this.kubectl(["get", "recoverypoints", "-o", "json"])) as {
+        items: RecoveryPoint[];
+      };
+      const here = items.filter(({ spec, status }) => spec.location.node === node && status !== undefined);
+      return here.length >= count && here;
+    };
+    return waitFor(found, 60_000, `${count} RecoveryPoints`, { intervalMs: 500 });
+  }
+
+  /** Waits until the guest runs under HA, on `node` when given, and its console answers. @returns the node. */
+  async untilRunning(name: string, deadlineMs: number, node?: string): Promise<string> {
+    return waitFor(
+      async () => {
+        const { status } = await this.guest(name);
+        return (
+          status?.state === "Running" && (node === undefined || status.lastNodeName === node) && status.lastNodeName
+        );
+      },
+      deadlineMs,
+      `guest ${name} to run${node === undefined ? "" : ` on ${node}`}`,
+      { intervalMs: 250 },
+    ).catch((error: unknown) => this.#explain(error));
+  }
+
+  /**
+   * Types a line into the shell on the guest's console and returns what it printed. The guest says when it is done, so
+   * that nothing has to be guessed from time.
+   */
+  async inGuest(host: LabHost, guest: string, line: string, deadlineMs = 30_000): Promise<string> {
+    const path = await host.livePath(`/run/quorate/guests/${NAMESPACE}.${guest}/console.sock`);
+    return waitFor(() => typeInto(path, line), deadlineMs, `the console of ${guest} on ${host.name} to answer`, {
+      intervalMs: 500,
+    });
+  }
+
+  /** Asks for the guest to be moved. Returns at once. */
+  async migrate(guest: string, target: string): Promise<void> {
+    await this.kubectl(["create", "-f", "-"], {
+      input: JSON.stringify({
+        apiVersion: "quorate.dev/v1alpha1",
+        kind: "Migration",
+        metadata: { generateName: `${guest}-` },
+        spec: { guestName: guest, targetNodeName: target },
+      }),
+    });
+  }
+
+  /** Starts a run of the job now and waits until it has succeeded. */
+  async replicate(job: string, deadlineMs = 60_000): Promise<ReplicationJob> {
+    let mark = "";
+    const ask = async () => {
+      mark = `${systemClock.elapsedMs()}`;
+      await this.patch("replicationjob", job, { runNow: mark });
+    };
+    await ask();
+    return waitFor(
+      async () => {
+        const object = await this.job(job);
+        // A run may fail in passing; an administrator asks again.
+        if (object.status?.observedRunNow === mark && object.status.state === "Failed") await ask();
+        return object.status?.observedRunNow === mark && object.status.state === "Idle" && object;
+      },
+      deadlineMs,
+      `replication job ${job} to run`,
+      { intervalMs: 250 },
+    );
+  }
+}
+
+/** The policy `PLAIN_CLUSTERS` needs the schema of the kind. The API server reads that some seconds late, and refuses every Cluster until then. */
+export async function untilClustersAreTaken(api: {
+  kubectl(args: string[], options: { input: string }): Promise<unknown>;
+}): Promise<void> {
+  const metadata = { name: "probe", namespace: "default" };
+  const input = JSON.stringify({
+    apiVersion: API_VERSION,
+    kind: "Cluster",
+    metadata,
+    spec: { links: [{ network: "10.6.0.0/24" }] },
+  });
+  const isTaken = () => api.kubectl(["create", "--dry-run=server", "-f", "-"], { input });
+  await waitFor(isTaken, 60_000, "the API server to take a Cluster", { intervalMs: 500 });
+}
+
+export interface Manifest {
+  kind: string;
+  metadata: { name: string; namespace?: string; annotations?: Record<string, string> };
+  spec?: Record<string, unknown>;
+}
+
+/** What a guest says by itself once it is up: on a slow machine its shell may answer before. */
+const READY = /^READY boot=.*\n/gm;
+
+/** One line, one answer: the marker is split in what is typed, so that only the shell's output holds it whole. */
+function typeInto(path: string, line: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(path);
+    let seen = "";
+    const timer = setTimeout(
+      () => socket.destroy(new Error(`no answer on the console; it showed: ${seen.slice(-200)}`)),
+      5_000,
+    );
+    socket.once("error", (error) => {
+      clearTimeout(timer);
+      reject(error);
+    });
+    socket.on("data", (data) => {
+      seen += data.toString("utf8");
+      const answer = /QUORATE-BEGIN\r?\n([\s\S]*?)QUORATE-END (\d+)/.exec(seen);
+      if (answer === null) return;
+      clearTimeout(timer);
+      socket.destroy();
+      const text = (answer[1] ?? "").replaceAll("\r", "").replace(READY, "");
+      if (answer[2] === "0") resolve(text.trimEnd());
+      else reject(new Error(`"${line}" failed in the guest (exit ${answer[2]}): ${answer[1]}`));
+    });
+    socket.once("connect", () => socket.write(`\necho QUORATE-"BEGIN"; ${line}; echo QUORATE-"END" $?\n`));
+  });
+}

@@ -1,0 +1,141 @@
+import { createHash } from "node:crypto";
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { cacheFolder, type Progress, withLock } from "../../tools/index.ts";
+import { bootstrapDebian, buildKernel, modulesInOrder, run } from "../index.ts";
+import { CONTRIB, ensureZfsModules } from "./zfs-modules.ts";
+
+/** Debian's kernel for real hosts. The one for virtual machines has no drivers for watchdogs. */
+const KERNEL = "linux-image-amd64";
+/** What the initial file system loads. */
+const BOOT_MODULES = ["virtio_pci", "virtio_blk", "ext4", "crc32c_generic"];
+const MODULES = [
+  ...["virtio_console", "virtio_rng", "veth", "autofs4", "configfs", "zfs"],
+  ...["i6300esb", "softdog", "ib700wdt", "ipmi_si", "ipmi_devintf", "ipmi_watchdog"],
+];
+const PACKAGES = [
+  ...["systemd-sysv", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
+  ...["corosync", "libstdc++6"],
+  ...["zfsutils-linux", "openssh-server", "zstd"],
+  // What the bench compares with, and what that uses if it is there.
+  ...["sanoid", "openssh-client", "mbuffer", "lzop", "pv"],
+];
+/** Started by nobody unless told so, or only slow here. */
+const MASKED = [
+  ...["apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"],
+  ...["e2scrub_reap.service", "systemd-timesyncd.service", "systemd-update-utmp.service", "systemd-pstore.service"],
+  ...["getty@tty1.service", "getty-static.service", "serial-getty@ttyS0.service", "sys-kernel-tracing.mount"],
+  ...["proc-sys-fs-binfmt_misc.automount", "proc-sys-fs-binfmt_misc.mount", "dev-hugepages.mount"],
+  ...["zfs.target", "ssh.service", "sanoid.timer"],
+];
+const DISK_BYTES = 24 * 2 ** 30;
+/** The same for all machines, as their memory knows it. */
+export const SECOND_DISK_BYTES = 2 ** 29;
+/** Otherwise it logs each command twice. */
+const QUIET_AGENT = "[Service]\nStandardOutput=null\nStandardError=null\n";
+
+const RECIPE = { KERNEL, BOOT_MODULES, MODULES, PACKAGES, MASKED, QUIET_AGENT, DISK_BYTES };
+
+/** Paths of what a machine boots from. */
+export interface MachineImages {
+  readonly folder: string;
+  readonly kernel: string;
+  readonly initrd: string;
+  /** A raw disk with ext4 and a whole Debian. Machines write to layers above it. */
+  readonly disk: string;
+}
+
+/**
+ * The images of a host as a virtual machine, built once (six minutes) and kept in the cache. They do not depend on the sources of Quorate.
+ * @throws QuorateError `environment` when they cannot be built
+ */
+export async function ensureMachineImages(progress: Progress): Promise<MachineImages> {
+  const key = createHash("sha256").update(JSON.stringify(RECIPE)).digest("hex").slice(0, 12);
+  const folder = join(cacheFolder("machines"), `debian-${key}`);
+  const images = {
+    folder,
+    kernel: join(folder, "vmlinux"),
+    initrd: join(folder, "initrd"),
+    disk: join(folder, "disk.raw"),
+  };
+  if (existsSync(folder)) return images;
+  const onWait = (holder: number) => progress(`process ${holder} builds the machines' images; waiting for it`);
+  await withLock(`${cacheFolder("machines")}/build.lock`, onWait, async () => {
+    if (existsSync(folder)) return;
+    progress("building the images of the machines, once");
+    const work = mkdtempSync(`${folder}.building-`);
+    try {
+      const out = join(work, "out");
+      mkdirSync(out);
+      const unpacked = await buildKernel(work, {
+        ...{ debianPackage: KERNEL, modules: BOOT_MODULES },
+        ...{ kernel: join(out, "vmlinux"), initrd: join(out, "initrd") },
+      });
+      const root = join(work, "root");
+      await bootstrapDebian(root, PACKAGES, progress, CONTRIB);
+      await addModules(unpacked, root, progress);
+      configure(root);
+      await makeDisk(root, join(out, "disk.raw"), DISK_BYTES);
+      renameSync(out, folder);
+    } finally {
+      rmSync(work, { recursive: true, force: true });
+    }
+  });
+  return images;
+}
+
+/** Writes the content of a folder into a new disk that machines can have as their second one. */
+export async function makeSecondDisk(content: string, disk: string): Promise<void> {
+  await makeDisk(content, disk, SECOND_DISK_BYTES);
+}
+
+async function makeDisk(root: string, disk: string, bytes: number): Promise<void> {
+  writeFileSync(disk, "");
+  truncateSync(disk, bytes);
+  const options = ["-E", "lazy_itable_init=1,lazy_journal_init=1,root_owner=0:0"];
+  await run(["mke2fs", "-q", "-t", "ext4", ...options, "-d", root, disk], { timeoutMs: 120_000 });
+}
+
+/** All modules of the kernel would be 300 MB. */
+async function addModules(unpacked: string, root: string, progress: Progress): Promise<void> {
+  const [version = ""] = readdirSync(join(unpacked, "lib/modules"));
+  const folder = join("lib/modules", version);
+  cpSync(await ensureZfsModules(version, progress), join(unpacked, folder, "updates"), { recursive: true });
+  const lists = ["modules.builtin", "modules.builtin.modinfo", "modules.order"].map((name) =>
+    join(unpacked, folder, name),
+  );
+  for (const file of [...lists, ...(await modulesInOrder(unpacked, [...BOOT_MODULES, ...MODULES]))]) {
+    const target = join(root, relative(unpacked, file));
+    mkdirSync(dirname(target), { recursive: true });
+    copyFileSync(file, target);
+  }
+  await run(["depmod", "--basedir", root, version]);
+}
+
+function configure(root: string): void {
+  const units = join(root, "etc/systemd/system");
+  for (const unit of MASKED) {
+    rmSync(join(units, unit), { force: true });
+    symlinkSync("/dev/null", join(units, unit));
+  }
+  for (const link of globSync("*.wants/corosync.service", { cwd: units })) rmSync(join(units, link));
+  rmSync(join(root, "etc/corosync/corosync.conf"), { force: true });
+  writeFileSync(join(root, "etc/hostname"), "n1\n");
+  // The machine is commanded through this channel. udev would find it too, but only after everything else.
+  writeFileSync(join(root, "etc/modules-load.d/machine.conf"), "virtio_console\nvirtio_rng\n");
+  mkdirSync(join(units, "qemu-guest-agent.service.d"));
+  writeFileSync(join(units, "qemu-guest-agent.service.d/quiet.conf"), QUIET_AGENT);
+}

@@ -1,0 +1,23 @@
+import { copyFileSync, cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { installProgram } from "../../image/index.ts";
+import { makeSecondDisk } from "./disk-image.ts";
+
+/** Where the program is on the disk. */
+export const PROGRAM = "opt/quorate";
+
+/** Writes a disk with the program as it ships, its Node, and the units of the other member of the cluster. Made anew for each run: it takes some seconds. */
+export async function makeProgramDisk(disk: string): Promise<void> {
+  const staging = mkdtempSync(join(tmpdir(), "quorate-program-"));
+  try {
+    await installProgram(staging);
+    const node = join(staging, PROGRAM, "bin/node");
+    rmSync(node);
+    copyFileSync(process.execPath, node);
+    cpSync(join(import.meta.dirname, "units"), join(staging, "units"), { recursive: true });
+    await makeSecondDisk(staging, disk);
+  } finally {
+    rmSync(staging, { recursive: true });
+  }
+}

@@ -1,0 +1,89 @@
+/** Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two datasets stand for two nodes. */
+import assert from "node:assert/strict";
+import { type GuestDefinition, Guests } from "../../agent/guests/index.ts";
+import { localHost } from "../../agent/host/index.ts";
+import { replicate } from "../../agent/replication/index.ts";
+import { startTransferServer, TransferClient } from "../../agent/replication/transfer/index.ts";
+import { testAuthority } from "../../agent/replication/transfer/testing/index.ts";
+import { openStorage } from "../../agent/storage/testing/open-storage.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
+
+const CONSOLE = "/run/quorate/guests/lab.web1/console.log";
+const host = localHost();
+const volumes = [{ storage: "tank", vmid: 100, volume: "root", guest: "u", sizeBytes: 2 ** 20 }];
+const guest: GuestDefinition = {
+  namespace: "lab",
+  name: "web1",
+  uid: "u",
+  vmid: 100,
+  cpus: 1,
+  memoryBytes: 2 ** 26,
+  volumes,
+  machine: { image: "counter" },
+};
+const authority = await testAuthority();
+
+/** A boot sector that counts its boots in byte 256, on the disk. It prints `#` and the count. */
+function counter(): Buffer {
+  const count = "31c08ed88ec0fe06007d"; // xor ax,ax; mov ds,ax; mov es,ax; inc byte [0x7d00]
+  const write = "b80103bb007cb9010030f6cd13"; // mov ax,0x301; mov bx,0x7c00; mov cx,1; xor dh,dh; int 0x13
+  const print = "baf803b023eea0007deef4ebfd"; // mov dx,0x3f8; mov al,'#'; out dx,al; mov al,[0x7d00]; out dx,al; end: hlt; jmp end
+  const sector = Buffer.alloc(512, "0");
+  sector.write(count + write + print, "hex");
+  sector.writeUInt16LE(0xaa55, 510);
+  return sector;
+}
+
+async function startNode(name: string) {
+  const driver = openStorage(host, { name: "tank", type: "ZFS", dataset: `tank/${name}`, volumeFormat: "Block" });
+  const storage = () => driver;
+  const identity = await authority.identity(name);
+  const allow = async () => ({ allowed: true }) as const;
+  const { port } = await startTransferServer({
+    ...{ host, storage, identity, log: processLog(name), listen: { address: "127.0.0.1", port: 0 } },
+    ...{ isMember: () => true, vmidOf: () => guest.vmid, mayList: allow, mayReceive: allow },
+  });
+  return {
+    name,
+    storage,
+    identity,
+    port,
+    guests: new Guests({ host, storage, accelerator: "TCG", translationBufferMiB: 16 }),
+  };
+}
+
+async function printedCount(): Promise<string> {
+  for (;;) {
+    const [count] = /#\d/.exec(String(await host.readFile(CONSOLE))) ?? [];
+    if (count !== undefined) return count;
+    await systemClock.sleep(1_000);
+  }
+}
+
+let [here, there] = [await startNode("n1"), await startNode("n2")];
+await host.writeFileAtomic("/var/lib/quorate/images/counter.raw", counter(), { mode: 0o644 });
+await here.guests.provision(guest, new Set(["root"]));
+for (let boot = 0; boot < 3; boot++) {
+  const { name, storage, identity, guests } = here;
+  await host.removeFile(CONSOLE);
+  await guests.start(guest);
+  const count = await printedCount();
+  assert.deepEqual(guests.confinement, {});
+  const target = new TransferClient({
+    node: there.name,
+    addresses: ["127.0.0.1"],
+    port: there.port,
+    identity,
+    isInsecure: true,
+  });
+  const result = await replicate(
+    { job: "100-2", source: name, target: there.name, volumes },
+    { host, storage, target, quiesce: (level) => guests.quiesce(guest, level), record: async () => {} },
+  );
+  assert.ok(result.outcome === "Succeeded", result.log.join("\n"));
+  console.log(`boot ${count} on ${name}, ${result.volumes[0]?.kind}`);
+  await guests.stop(guest, { timeoutSeconds: 0 });
+  [here, there] = [there, here];
+}
+process.exit();

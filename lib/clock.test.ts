@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { closeSync, openSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { test } from "node:test";
+import { timePasses } from "../kube/testing/until.ts";
+import { systemClock } from "./clock.ts";
+
+const uptimeMs = () => Number.parseFloat(readFileSync("/proc/uptime", "utf8")) * 1000;
+
+test("the host's clock is its uptime, at each question anew", async () => {
+  for (let i = 0; i < 3; i++) {
+    const [before, now, after] = [uptimeMs(), systemClock.elapsedMs(), uptimeMs()];
+    assert.ok(before <= now + 1 && now <= after + 1, `${before} ${now} ${after}`);
+    await timePasses(30, "another moment is asked for");
+  }
+});
+
+test("goes on when what it reads from is broken, or has become another file", () => {
+  systemClock.elapsedMs();
+  const descriptor = () =>
+    readdirSync("/proc/self/fd").find((fd) => {
+      try {
+        return readlinkSync(`/proc/self/fd/${fd}`) === "/proc/uptime";
+      } catch {
+        return false;
+      }
+    });
+  closeSync(Number(descriptor()));
+  assert.ok(Math.abs(systemClock.elapsedMs() - uptimeMs()) < 1000);
+  systemClock.elapsedMs();
+  const open = Number(descriptor());
+  closeSync(open);
+  const other = openSync("/proc/sys/kernel/pid_max", "r");
+  assert.equal(other, open, "the number was given out again");
+  assert.ok(Math.abs(systemClock.elapsedMs() - uptimeMs()) < 1000);
+  closeSync(other);
+});
