@@ -39,6 +39,10 @@ spec:
           type: string
           jsonPath: .spec.resources.memory
           description: Memory it is defined with.
+        - name: Address
+          type: string
+          jsonPath: .status.addresses[0]
+          description: Its first IP address, from its guest agent or its definition.
         - name: VMID
           type: integer
           jsonPath: .status.vmid
@@ -124,7 +128,7 @@ spec:
                   message: give exactly one of machine, container and service
                 - rule: >-
                     !has(self.machine) || has(self.machine.image) || has(self.machine.kernel) || has(self.machine.xml) ||
-                    has(self.machine.networks) || (has(self.volumes) && self.volumes.size() > 0)
+                    has(self.machine.networks) || has(self.machine.cdDrives) || (has(self.volumes) && self.volumes.size() > 0)
                   fieldPath: .volumes
                   reason: FieldValueRequired
                   message: the machine has nothing to boot from; give it a volume, or machine.kernel
@@ -136,6 +140,27 @@ spec:
                   fieldPath: .volumes
                   reason: FieldValueForbidden
                   message: only a machine boots from a volume; remove bootOrder
+                - rule: has(self.machine) || !has(self.volumes) || !self.volumes.exists(volume, has(volume.bus))
+                  fieldPath: .volumes
+                  reason: FieldValueForbidden
+                  message: only a machine has buses; remove bus
+                - rule: >-
+                    !has(self.machine) || !((has(self.machine.firmware) && self.machine.firmware == 'UEFI') || (has(self.machine.tpm) && self.machine.tpm ==
+                    'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v, v.name in ['uefi-vars', 'uefi-secure-vars',
+                    'tpm-state']))
+                  fieldPath: .volumes
+                  message: >-
+                    UEFI and a TPM keep their state beside the first volume, as uefi-vars, uefi-secure-vars and tpm-state; give the machine a volume, and none
+                    of these names
+                - rule: >-
+                    !has(self.machine) || !has(self.machine.cdDrives) || !has(self.volumes) || !self.machine.cdDrives.exists(d, has(d.bootOrder) &&
+                    self.volumes.exists(v, has(v.bootOrder) && v.bootOrder == d.bootOrder))
+                  fieldPath: .machine.cdDrives
+                  message: a CD drive and a volume have the same bootOrder; give each its own, the lowest is tried first
+                - rule: >-
+                    !has(self.readinessProbe) || self.readinessProbe.type != 'GuestAgent' || (has(self.machine) && self.machine.agent == 'Enabled')
+                  fieldPath: .readinessProbe
+                  message: the probe asks the guest agent, and the guest has none; set machine.agent to Enabled, or use type TCP
                 - rule: "!has(self.machine) || self.resources.cpu > 0"
                   fieldPath: .resources.cpu
                   message: a machine needs at least one CPU; only a container or service can be without a limit
@@ -187,6 +212,51 @@ spec:
                   maximum: 3600
                   default: 0
                   description: Seconds that a node that has booted waits after the start of this guest, before it starts the next one by order and vmid. Default 0.
+                readinessProbe:
+                  title: GuestReadinessProbe
+                  type: object
+                  required: [type]
+                  description: >-
+                    Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves the guest. Default:
+                    none, a guest that runs is Ready.
+                  x-kubernetes-validations:
+                    - rule: (self.type == 'TCP') == has(self.port)
+                      fieldPath: .port
+                      message: a probe of type TCP needs a port, and no other has one
+                    - rule: self.type == 'TCP' || !has(self.address)
+                      fieldPath: .address
+                      message: only a probe of type TCP has an address; remove it
+                  properties:
+                    type:
+                      title: GuestProbeType
+                      type: string
+                      enum: [TCP, GuestAgent]
+                      description: "TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers."
+                    port:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 65535
+                      description: The TCP port.
+                    address:
+                      type: string
+                      maxLength: 45
+                      description: "The IP address to connect to. Default: the first of status.addresses for a machine, 127.0.0.1 for a service."
+                      x-kubernetes-validations:
+                        - rule: isIP(self)
+                          message: not an IP address; write one such as 192.0.2.10
+                    periodSeconds:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 3600
+                      description: Seconds between two probes. Default 5.
+                    failureThreshold:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 100
+                      description: After so many failures in a row, a guest that was Ready is not. Default 3.
                 resources:
                   title: GuestResources
                   type: object
@@ -259,7 +329,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 24
-                        description: Size with its unit, for example 8Gi. It cannot shrink, and growing a volume that exists has no effect in this version.
+                        description: Size with its unit, for example 8Gi. It cannot shrink. Raise it to grow the volume, also while the guest runs.
                         x-kubernetes-validations:
                           - rule: self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
                             message: not a whole size of at least 1Mi; write it as in 64Mi or 8Gi
@@ -273,6 +343,13 @@ spec:
                         description: >-
                           Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those without it are
                           not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at the next start.
+                      bus:
+                        title: DiskBus
+                        type: string
+                        enum: [VirtIO, SCSI, SATA]
+                        description: >-
+                          How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A change takes
+                          effect at the next start.
                       replicate:
                         type: boolean
                         default: true
@@ -294,6 +371,13 @@ spec:
                       fieldPath: .kernel
                       reason: FieldValueRequired
                       message: initrd and commandLine have an effect with a kernel only; give kernel, or remove them
+                    - rule: "!has(self.secureBoot) || self.secureBoot == 'Disabled' || (has(self.firmware) && self.firmware == 'UEFI')"
+                      fieldPath: .secureBoot
+                      message: Secure Boot needs UEFI; set firmware to UEFI, or remove secureBoot
+                    - rule: has(self.cloudInit) || !has(self.networks) || !self.networks.exists(n, has(n.address))
+                      fieldPath: .cloudInit
+                      reason: FieldValueRequired
+                      message: "an address is set by cloud-init; add cloudInit: {}, or remove the address"
                     - rule: self.driver == oldSelf.driver
                       fieldPath: .driver
                       reason: FieldValueForbidden
@@ -312,14 +396,12 @@ spec:
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. It is a raw disk, no qcow2, and becomes the
+                        Name of a GuestImage, or else of a file in the image folder of the host (/var/lib/quorate/images), never a path. It becomes the
                         content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read again after that. Default: none,
                         the volume starts empty.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
-                        - rule: "!self.lowerAscii().matches('[.](qcow2?|vmdk|vdi|vhdx?|ova|gz|xz|zst|bz2|zip|tar|tgz)$')"
-                          message: an image must be a raw disk; convert it on the host with qemu-img convert -O raw, and write the name of the new file
                     kernel:
                       type: string
                       minLength: 1
@@ -361,6 +443,10 @@ spec:
                         type: object
                         required: [name, bridge]
                         description: One network interface.
+                        x-kubernetes-validations:
+                          - rule: has(self.address) || !has(self.gateway)
+                            fieldPath: .gateway
+                            message: a gateway goes with a static address; give address, or remove gateway to use DHCP
                         properties:
                           name:
                             type: string
@@ -389,12 +475,242 @@ spec:
                                 message: not the hardware address of one interface; write it as in 52:54:00:12:34:56
                               - rule: self != '00:00:00:00:00:00'
                                 message: no interface has this hardware address; write one such as 52:54:00:12:34:56, or leave it out
+                          model:
+                            title: NetworkCardModel
+                            type: string
+                            enum: [VirtIO, E1000e]
+                            description: The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+                          vlan:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 4094
+                            description: "VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's default VLAN."
+                          address:
+                            type: string
+                            maxLength: 49
+                            description: "Static address with its prefix length, set by cloud-init, for example 192.0.2.10/24. Default: DHCP."
+                            x-kubernetes-validations:
+                              - rule: isCIDR(self)
+                                message: not an address with a prefix length; write it as in 192.0.2.10/24
+                          gateway:
+                            type: string
+                            maxLength: 45
+                            description: "The default gateway, set by cloud-init. Default: none."
+                            x-kubernetes-validations:
+                              - rule: isIP(self)
+                                message: not an IP address; write one such as 192.0.2.1
+                    firmware:
+                      title: MachineFirmware
+                      type: string
+                      enum: [BIOS, UEFI]
+                      description: With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
+                    secureBoot:
+                      title: SecureBootSetting
+                      type: string
+                      enum: [Enabled, Disabled]
+                      description: >-
+                        Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has its own UEFI variables.
+                        Default Disabled.
+                    tpm:
+                      title: TPMSetting
+                      type: string
+                      enum: [Enabled, Disabled]
+                      description: A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default Disabled.
+                    operatingSystem:
+                      title: MachineOperatingSystem
+                      type: string
+                      enum: [Linux, Windows]
+                      description: Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
+                    cpuModel:
+                      type: string
+                      maxLength: 63
+                      description: >-
+                        A CPU model of QEMU, as in ClusterNode.status.machines.cpuModels, or host. Default: the one in status.hardware, which for a new guest is the
+                        best that all nodes share.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9_.-]*$')
+                          message: not a CPU model; write host, or one of ClusterNode.status.machines.cpuModels, such as Skylake-Server-v3
+                    machineType:
+                      type: string
+                      maxLength: 63
+                      description: >-
+                        A version of the q35 machine, as in ClusterNode.status.machines.machineTypes. Default: the one in status.hardware, which for a new guest is
+                        the newest that all nodes share.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^pc-q35-[a-z0-9.]+$')
+                          message: not a machine type with a version; write one of ClusterNode.status.machines.machineTypes, such as pc-q35-7.2
+                    cdDrives:
+                      type: array
+                      maxItems: 4
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [name]
+                      description: "CD drives, each with an image in it. Default: none."
+                      x-kubernetes-validations:
+                        - rule: self.all(a, !has(a.bootOrder) || self.exists_one(b, has(b.bootOrder) && b.bootOrder == a.bootOrder))
+                          message: two CD drives have the same bootOrder; give each its own, the lowest is tried first
+                      items:
+                        title: GuestCDDrive
+                        type: object
+                        required: [name, image]
+                        description: One CD drive.
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 32
+                            description: Name of the drive in this list, for example installer.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                message: not a name for a CD drive; use lower-case letters, digits and inner hyphens
+                          image:
+                            type: string
+                            minLength: 1
+                            maxLength: 128
+                            description: Name of a GuestImage, or else of a file in the image folder of the host. It is needed at each start, on each node.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                message: not the name of an image; write a name such as debian-13-netinst, not a path
+                          bootOrder:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 100
+                            description: >-
+                              Place in the boot order, which it shares with the volumes. Default: after the volumes, so an installer runs while the disk is empty.
+                    cloudInit:
+                      title: GuestCloudInit
+                      type: object
+                      description: >-
+                        Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole life. Addresses are set in
+                        networks. Default: no seed.
+                      properties:
+                        user:
+                          type: string
+                          maxLength: 32
+                          description: "The user that gets the keys and the password, and may use sudo. Default: the image's default user."
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z_][a-z0-9_-]*$')
+                              message: not a user name; use lower-case letters, digits, underscores and hyphens
+                        sshKeys:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: "Public SSH keys of the user. Default: none."
+                          items:
+                            type: string
+                            maxLength: 4096
+                            description: One public key, as a line of authorized_keys.
+                            x-kubernetes-validations:
+                              - rule: "!self.contains('PRIVATE KEY')"
+                                message: this is a private key; give the public one, from the file that ends in .pub
+                        nameservers:
+                          type: array
+                          maxItems: 4
+                          x-kubernetes-list-type: atomic
+                          description: "DNS servers for interfaces with a static address. Default: none."
+                          items:
+                            type: string
+                            maxLength: 45
+                            description: An IP address.
+                            x-kubernetes-validations:
+                              - rule: isIP(self)
+                                message: not an IP address; write one such as 192.0.2.53
+                        password:
+                          title: GuestSecretKey
+                          type: object
+                          required: [key, secretName]
+                          description: >-
+                            The user's password for the console, as plain text or as a crypt hash. Default: none.
+                          properties:
+                            secretName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: Name of a Secret in the namespace of the guest.
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                  message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                            key:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: The key in it that holds the text.
+                        userData:
+                          title: GuestUserData
+                          type: object
+                          required: [key]
+                          description: >-
+                            User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+                          x-kubernetes-validations:
+                            - rule: has(self.secretName) != has(self.configMapName)
+                              message: give exactly one of secretName and configMapName
+                          properties:
+                            secretName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: Name of a Secret in the namespace of the guest.
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                  message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                            configMapName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: Name of a ConfigMap in the namespace of the guest.
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                  message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens
+                            key:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: The key in it that holds the text.
+                        networkData:
+                          title: GuestNetworkData
+                          type: object
+                          required: [key]
+                          description: >-
+                            Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+                          x-kubernetes-validations:
+                            - rule: has(self.secretName) != has(self.configMapName)
+                              message: give exactly one of secretName and configMapName
+                          properties:
+                            secretName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: Name of a Secret in the namespace of the guest.
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                  message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                            configMapName:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: Name of a ConfigMap in the namespace of the guest.
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                  message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens
+                            key:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              description: The key in it that holds the text.
+                    freezeTimeoutSeconds:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 60
+                      description: >-
+                        How long the guest agent may take to freeze the file systems for a snapshot. Windows and databases need more than the default, 1.
                     agent:
                       type: string
                       enum: [Enabled, Disabled]
                       default: Disabled
                       description: >-
-                        Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot. Default Disabled.
+                        Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its addresses are shown. Default Disabled.
                         The machine gets the channel to its agent at its next start.
                     xml:
                       type: string
@@ -520,11 +836,11 @@ spec:
                   description: What is wrong with it and what to do.
                 volumes:
                   type: array
-                  maxItems: 32
+                  maxItems: 35
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [name]
                   description: >-
-                    The volumes that the guest ever ran with. If the disk of one is missing, that is shown, and no empty one is made. Volumes of the spec
+                    The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is missing, that is shown, and no empty one is made. Volumes of the spec
                     that are not here are new: they get their disks at the next start. One that was taken out of the spec stays here, because its disk
                     stays: it can be added again only as it was.
                   items:
@@ -550,13 +866,80 @@ spec:
                         maxLength: 63
                         description: >-
                           The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
+                addresses:
+                  type: array
+                  maxItems: 32
+                  x-kubernetes-list-type: atomic
+                  description: IP addresses of a machine that runs, IPv4 first. From its guest agent, or else the static ones of its definition.
+                  items:
+                    type: string
+                    maxLength: 45
+                    description: One address.
+                hardware:
+                  title: GuestHardware
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  required: [revision, machineType, cpuModel, devices]
+                  description: >-
+                    The virtual hardware of a machine. It is chosen at the first start, and stays the same on every node. Each host keeps a copy, from which it
+                    returns if this status is lost.
+                  properties:
+                    revision:
+                      type: integer
+                      format: int32
+                      description: Grows with each change. Of two records, the one with the higher revision counts.
+                    machineType:
+                      type: string
+                      maxLength: 63
+                      description: Machine type of QEMU, with its version.
+                    cpuModel:
+                      type: string
+                      maxLength: 63
+                      description: CPU model of QEMU, or host.
+                    uuid:
+                      type: string
+                      maxLength: 36
+                      description: The SMBIOS UUID. Absent for a machine that first ran without one.
+                    generationId:
+                      type: string
+                      maxLength: 36
+                      description: The VM generation ID (vmgenid). It changes when the machine starts from a copy or a recovery point.
+                    uefiVariablesBytes:
+                      type: integer
+                      format: int32
+                      description: Size of the UEFI variable store. Only firmware that is built for this size can read it.
+                    devices:
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: atomic
+                      description: The address of each device.
+                      items:
+                        title: GuestDevice
+                        type: object
+                        required: [name, bus, slot]
+                        description: One device.
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 48
+                            description: What it is, for example volume/root, network/lan or screen.
+                          bus:
+                            title: GuestDeviceBus
+                            type: string
+                            enum: [PCI, PCIBridge, SCSI, SATA, CD]
+                            description: The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+                          slot:
+                            type: integer
+                            format: int32
+                            description: Its PCI slot, SCSI target or SATA port.
                 conditions:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are there), VmidUnique (False while another
+                    What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change
+                    waits for the next start), VmidUnique (False while another
                     Guest has its vmid too; of those only the oldest is started).
                   items:
                     title: Condition

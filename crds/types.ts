@@ -1084,6 +1084,10 @@ export interface ClusterNodeStatus {
    */
   capacity?: NodeCapacity;
   /**
+   * What the host has for virtual machines. A machine is not placed on a node that lacks something that it needs.
+   */
+  machines?: NodeMachines;
+  /**
    * Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it
    * changes by more than a tenth, at most once a minute.
    */
@@ -1242,6 +1246,54 @@ export interface NodeCapacity {
    */
   memoryBytes?: number;
 }
+
+/**
+ * What the host has for virtual machines. A machine is not placed on a node that lacks something that it needs.
+ */
+export interface NodeMachines {
+  /**
+   * The host's architecture, as uname -m prints it. Machines need x86_64.
+   */
+  architecture: string;
+  /**
+   * The QEMU program. Absent if the host has none that works.
+   */
+  emulator?: string;
+  /**
+   * The version of QEMU.
+   */
+  version?: string;
+  /**
+   * TCG is emulation, which is many times slower.
+   */
+  accelerator?: MachineAccelerator;
+  /**
+   * Whether swtpm is installed.
+   */
+  tpm?: boolean;
+  /**
+   * Versions of the q35 machine, the newest first.
+   */
+  machineTypes?: string[];
+  /**
+   * CPU models that the host can run.
+   */
+  cpuModels?: string[];
+  /**
+   * Which of BIOS, UEFI and SecureBoot are installed.
+   */
+  firmware?: string[];
+  /**
+   * The bridges of the host.
+   */
+  bridges?: string[];
+}
+
+/**
+ * TCG is emulation, which is many times slower.
+ */
+export type MachineAccelerator = "KVM" | "TCG";
+export const MachineAccelerator = ["KVM", "TCG"] as const;
 
 /**
  * Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it
@@ -1961,6 +2013,11 @@ export interface GuestSpec {
    */
   startDelaySeconds: number;
   /**
+   * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
+   * the guest. Default: none, a guest that runs is Ready.
+   */
+  readinessProbe?: GuestReadinessProbe;
+  /**
    * CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.
    */
   resources: GuestResources;
@@ -1981,6 +2038,39 @@ export interface GuestSpec {
    */
   service?: GuestService;
 }
+
+/**
+ * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
+ * the guest. Default: none, a guest that runs is Ready.
+ */
+export interface GuestReadinessProbe {
+  /**
+   * TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers.
+   */
+  type: GuestProbeType;
+  /**
+   * The TCP port.
+   */
+  port?: number;
+  /**
+   * The IP address to connect to. Default: the first of status.addresses for a machine, 127.0.0.1 for a service.
+   */
+  address?: string;
+  /**
+   * Seconds between two probes. Default 5.
+   */
+  periodSeconds?: number;
+  /**
+   * After so many failures in a row, a guest that was Ready is not. Default 3.
+   */
+  failureThreshold?: number;
+}
+
+/**
+ * TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers.
+ */
+export type GuestProbeType = "TCP" | "GuestAgent";
+export const GuestProbeType = ["TCP", "GuestAgent"] as const;
 
 /**
  * CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.
@@ -2009,8 +2099,7 @@ export interface GuestVolume {
    */
   storageName: string;
   /**
-   * Size with its unit, for example 8Gi. It cannot shrink, and growing a volume that exists has no effect in this
-   * version.
+   * Size with its unit, for example 8Gi. It cannot shrink. Raise it to grow the volume, also while the guest runs.
    */
   size: string;
   /**
@@ -2020,11 +2109,23 @@ export interface GuestVolume {
    */
   bootOrder?: number;
   /**
+   * How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default
+   * VirtIO. A change takes effect at the next start.
+   */
+  bus?: DiskBus;
+  /**
    * Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory,
    * which is never replicated.
    */
   replicate: boolean;
 }
+
+/**
+ * How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default
+ * VirtIO. A change takes effect at the next start.
+ */
+export type DiskBus = "VirtIO" | "SCSI" | "SATA";
+export const DiskBus = ["VirtIO", "SCSI", "SATA"] as const;
 
 /**
  * A virtual machine.
@@ -2035,9 +2136,9 @@ export interface GuestMachine {
    */
   driver: MachineDriver;
   /**
-   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. It is a raw disk, no qcow2,
-   * and becomes the content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read
-   * again after that. Default: none, the volume starts empty.
+   * Name of a GuestImage, or else of a file in the image folder of the host (/var/lib/quorate/images), never a path. It
+   * becomes the content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read again
+   * after that. Default: none, the volume starts empty.
    */
   image?: string;
   /**
@@ -2059,8 +2160,50 @@ export interface GuestMachine {
    */
   networks?: GuestNetwork[];
   /**
-   * Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot. Default
-   * Disabled. The machine gets the channel to its agent at its next start.
+   * With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
+   */
+  firmware?: MachineFirmware;
+  /**
+   * Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has
+   * its own UEFI variables. Default Disabled.
+   */
+  secureBoot?: SecureBootSetting;
+  /**
+   * A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default
+   * Disabled.
+   */
+  tpm?: TPMSetting;
+  /**
+   * Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
+   */
+  operatingSystem?: MachineOperatingSystem;
+  /**
+   * A CPU model of QEMU, as in ClusterNode.status.machines.cpuModels, or host. Default: the one in status.hardware,
+   * which for a new guest is the best that all nodes share.
+   */
+  cpuModel?: string;
+  /**
+   * A version of the q35 machine, as in ClusterNode.status.machines.machineTypes. Default: the one in status.hardware,
+   * which for a new guest is the newest that all nodes share.
+   */
+  machineType?: string;
+  /**
+   * CD drives, each with an image in it. Default: none.
+   */
+  cdDrives?: GuestCDDrive[];
+  /**
+   * Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole
+   * life. Addresses are set in networks. Default: no seed.
+   */
+  cloudInit?: GuestCloudInit;
+  /**
+   * How long the guest agent may take to freeze the file systems for a snapshot. Windows and databases need more than
+   * the default, 1.
+   */
+  freezeTimeoutSeconds?: number;
+  /**
+   * Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its
+   * addresses are shown. Default Disabled. The machine gets the channel to its agent at its next start.
    */
   agent: "Enabled" | "Disabled";
   /**
@@ -2093,6 +2236,155 @@ export interface GuestNetwork {
    * Hardware address, for example 52:54:00:12:34:56. Default: derived from cluster, vmid and name, so it stays the same.
    */
   macAddress?: string;
+  /**
+   * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+   */
+  model?: NetworkCardModel;
+  /**
+   * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+   * default VLAN.
+   */
+  vlan?: number;
+  /**
+   * Static address with its prefix length, set by cloud-init, for example 192.0.2.10/24. Default: DHCP.
+   */
+  address?: string;
+  /**
+   * The default gateway, set by cloud-init. Default: none.
+   */
+  gateway?: string;
+}
+
+/**
+ * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+ */
+export type NetworkCardModel = "VirtIO" | "E1000e";
+export const NetworkCardModel = ["VirtIO", "E1000e"] as const;
+
+/**
+ * With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
+ */
+export type MachineFirmware = "BIOS" | "UEFI";
+export const MachineFirmware = ["BIOS", "UEFI"] as const;
+
+/**
+ * Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has
+ * its own UEFI variables. Default Disabled.
+ */
+export type SecureBootSetting = "Enabled" | "Disabled";
+export const SecureBootSetting = ["Enabled", "Disabled"] as const;
+
+/**
+ * A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default
+ * Disabled.
+ */
+export type TPMSetting = "Enabled" | "Disabled";
+export const TPMSetting = ["Enabled", "Disabled"] as const;
+
+/**
+ * Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
+ */
+export type MachineOperatingSystem = "Linux" | "Windows";
+export const MachineOperatingSystem = ["Linux", "Windows"] as const;
+
+/**
+ * One CD drive.
+ */
+export interface GuestCDDrive {
+  /**
+   * Name of the drive in this list, for example installer.
+   */
+  name: string;
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host. It is needed at each start, on each node.
+   */
+  image: string;
+  /**
+   * Place in the boot order, which it shares with the volumes. Default: after the volumes, so an installer runs while
+   * the disk is empty.
+   */
+  bootOrder?: number;
+}
+
+/**
+ * Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole
+ * life. Addresses are set in networks. Default: no seed.
+ */
+export interface GuestCloudInit {
+  /**
+   * The user that gets the keys and the password, and may use sudo. Default: the image's default user.
+   */
+  user?: string;
+  /**
+   * Public SSH keys of the user. Default: none.
+   */
+  sshKeys?: string[];
+  /**
+   * DNS servers for interfaces with a static address. Default: none.
+   */
+  nameservers?: string[];
+  /**
+   * The user's password for the console, as plain text or as a crypt hash. Default: none.
+   */
+  password?: GuestSecretKey;
+  /**
+   * User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+   */
+  userData?: GuestUserData;
+  /**
+   * Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+   */
+  networkData?: GuestNetworkData;
+}
+
+/**
+ * The user's password for the console, as plain text or as a crypt hash. Default: none.
+ */
+export interface GuestSecretKey {
+  /**
+   * Name of a Secret in the namespace of the guest.
+   */
+  secretName: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
+}
+
+/**
+ * User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+ */
+export interface GuestUserData {
+  /**
+   * Name of a Secret in the namespace of the guest.
+   */
+  secretName?: string;
+  /**
+   * Name of a ConfigMap in the namespace of the guest.
+   */
+  configMapName?: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
+}
+
+/**
+ * Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+ */
+export interface GuestNetworkData {
+  /**
+   * Name of a Secret in the namespace of the guest.
+   */
+  secretName?: string;
+  /**
+   * Name of a ConfigMap in the namespace of the guest.
+   */
+  configMapName?: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
 }
 
 /**
@@ -2173,14 +2465,25 @@ export interface GuestStatus {
    */
   message?: string;
   /**
-   * The volumes that the guest ever ran with. If the disk of one is missing, that is shown, and no empty one is made.
-   * Volumes of the spec that are not here are new: they get their disks at the next start. One that was taken out of the
-   * spec stays here, because its disk stays: it can be added again only as it was.
+   * The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is
+   * missing, that is shown, and no empty one is made. Volumes of the spec that are not here are new: they get their
+   * disks at the next start. One that was taken out of the spec stays here, because its disk stays: it can be added
+   * again only as it was.
    */
   volumes?: GuestVolumeStatus[];
   /**
+   * IP addresses of a machine that runs, IPv4 first. From its guest agent, or else the static ones of its definition.
+   */
+  addresses?: string[];
+  /**
+   * The virtual hardware of a machine. It is chosen at the first start, and stays the same on every node. Each host
+   * keeps a copy, from which it returns if this status is lost.
+   */
+  hardware?: GuestHardware;
+  /**
    * What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are
-   * there), VmidUnique (False while another Guest has its vmid too; of those only the oldest is started).
+   * there), RestartRequired (a change waits for the next start), VmidUnique (False while another Guest has its vmid too;
+   * of those only the oldest is started).
    */
   conditions?: Condition[];
 }
@@ -2214,6 +2517,65 @@ export interface GuestVolumeStatus {
    */
   lastNodeName?: string;
 }
+
+/**
+ * The virtual hardware of a machine. It is chosen at the first start, and stays the same on every node. Each host
+ * keeps a copy, from which it returns if this status is lost.
+ */
+export interface GuestHardware {
+  /**
+   * Grows with each change. Of two records, the one with the higher revision counts.
+   */
+  revision: number;
+  /**
+   * Machine type of QEMU, with its version.
+   */
+  machineType: string;
+  /**
+   * CPU model of QEMU, or host.
+   */
+  cpuModel: string;
+  /**
+   * The SMBIOS UUID. Absent for a machine that first ran without one.
+   */
+  uuid?: string;
+  /**
+   * The VM generation ID (vmgenid). It changes when the machine starts from a copy or a recovery point.
+   */
+  generationId?: string;
+  /**
+   * Size of the UEFI variable store. Only firmware that is built for this size can read it.
+   */
+  uefiVariablesBytes?: number;
+  /**
+   * The address of each device.
+   */
+  devices: GuestDevice[];
+}
+
+/**
+ * One device.
+ */
+export interface GuestDevice {
+  /**
+   * What it is, for example volume/root, network/lan or screen.
+   */
+  name: string;
+  /**
+   * The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+   */
+  bus: GuestDeviceBus;
+  /**
+   * Its PCI slot, SCSI target or SATA port.
+   */
+  slot: number;
+}
+
+/**
+ * The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+ */
+export type GuestDeviceBus = "PCI" | "PCIBridge" | "SCSI" | "SATA" | "CD";
+export const GuestDeviceBus = ["PCI", "PCIBridge", "SCSI", "SATA", "CD"] as const;
 
 /**
  * Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node

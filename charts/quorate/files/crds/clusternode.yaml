@@ -512,6 +512,69 @@ spec:
                       type: integer
                       format: int64
                       description: Memory in bytes.
+                machines:
+                  title: NodeMachines
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  required: [architecture]
+                  description: What the host has for virtual machines. A machine is not placed on a node that lacks something that it needs.
+                  properties:
+                    architecture:
+                      type: string
+                      maxLength: 32
+                      description: The host's architecture, as uname -m prints it. Machines need x86_64.
+                    emulator:
+                      type: string
+                      maxLength: 256
+                      description: The QEMU program. Absent if the host has none that works.
+                    version:
+                      type: string
+                      maxLength: 64
+                      description: The version of QEMU.
+                    accelerator:
+                      title: MachineAccelerator
+                      type: string
+                      enum: [KVM, TCG]
+                      description: TCG is emulation, which is many times slower.
+                    tpm:
+                      type: boolean
+                      description: Whether swtpm is installed.
+                    machineTypes:
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: atomic
+                      description: Versions of the q35 machine, the newest first.
+                      items:
+                        type: string
+                        maxLength: 63
+                        description: One machine type.
+                    cpuModels:
+                      type: array
+                      maxItems: 512
+                      x-kubernetes-list-type: atomic
+                      description: CPU models that the host can run.
+                      items:
+                        type: string
+                        maxLength: 63
+                        description: One CPU model.
+                    firmware:
+                      type: array
+                      maxItems: 3
+                      x-kubernetes-list-type: atomic
+                      description: Which of BIOS, UEFI and SecureBoot are installed.
+                      items:
+                        type: string
+                        maxLength: 16
+                        description: One kind of firmware.
+                    bridges:
+                      type: array
+                      maxItems: 256
+                      x-kubernetes-list-type: atomic
+                      description: The bridges of the host.
+                      items:
+                        type: string
+                        maxLength: 15
+                        description: Name of one bridge.
                 usage:
                   title: NodeUsage
                   type: object
