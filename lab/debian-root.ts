@@ -12,9 +12,9 @@ const PACKAGES = [
   ...["systemd-sysv", "dbus", "kmod", "procps", "psmisc", "less", "iproute2", "iputils-ping", "ca-certificates"],
   ...["corosync", "corosync-qdevice", "corosync-qnetd"],
   ...["zfs-fuse", "btrfs-progs", "e2fsprogs"],
-  ...["qemu-system-x86", "qemu-utils", "lxc"],
+  ...["qemu-system-x86", "qemu-utils", "ovmf", "swtpm", "lxc"],
   ...["runc", "iptables", "nftables"],
-  ...["socat", "openssl", "zstd"],
+  ...["socat", "openssl", "curl", "xz-utils", "zstd"],
   ...["fence-agents", "ipmitool"],
 ];
 

@@ -25,7 +25,8 @@ func main() {
 	watchPowerButton()
 	// Whoever reads this line may type, and press the button.
 	say("READY boot=%s ticks=%s uptime=%s", boot, word("/data/ticks"), word("/proc/uptime"))
-	if _, err := os.Stat(lockDisk); err == nil {
+	// A second disk that is read-only is the seed of cloud-init.
+	if word("/sys/block/vdb/ro") == "0" {
 		go watchLock(lockDisk, boot)
 	}
 	countTicks("/data/ticks")
