@@ -1,0 +1,45 @@
+/**
+ * Files and sockets in a folder that another user may write. Root must not follow a link there, nor wait on a named pipe. So each is opened as a
+ * path only, checked, and then used through that descriptor.
+ */
+import { once } from "node:events";
+import { constants } from "node:fs";
+import { open } from "node:fs/promises";
+import { connect, type Socket } from "node:net";
+
+/** Of Linux; Node has no constant for it. */
+const O_PATH = 0o10000000;
+
+/** @param folder as this process reaches it. @returns undefined if the name is missing, or is no socket on which somebody listens */
+export function connectNoFollow(folder: string, name: string): Promise<Socket | undefined> {
+  return withEntry(`${folder}/${name}`, "isSocket", async (path) => {
+    const socket = connect(path);
+    await once(socket, "connect");
+    return socket;
+  });
+}
+
+/** The last `maxBytes` of a file. @param folder as this process reaches it. @returns undefined if the name is missing, or is no regular file */
+export function readEndNoFollow(folder: string, name: string, maxBytes: number): Promise<Buffer | undefined> {
+  return withEntry(`${folder}/${name}`, "isFile", async (path, size) => {
+    await using file = await open(path, "r");
+    const end = Buffer.alloc(Math.min(size, maxBytes));
+    const { bytesRead } = await file.read(end, 0, end.length, size - end.length);
+    return end.subarray(0, bytesRead);
+  });
+}
+
+async function withEntry<T>(
+  path: string,
+  kind: "isSocket" | "isFile",
+  use: (path: string, size: number) => Promise<T>,
+): Promise<T | undefined> {
+  try {
+    await using entry = await open(path, O_PATH | constants.O_NOFOLLOW);
+    const stats = await entry.stat();
+    return stats[kind]() ? await use(`/proc/self/fd/${entry.fd}`, stats.size) : undefined;
+  } catch (error) {
+    if (["ENOENT", "ECONNREFUSED"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
+    throw error;
+  }
+}
