@@ -1,6 +1,18 @@
 import { WRITERS, type Writer } from "./writers.ts";
 
-/** Who writes what, as a table of a page. */
+/** The reference page on field ownership. */
+export function writersPage(): string {
+  return `<!-- Generated from crds/writers.ts by \`node crds/generate.ts\`. Do not edit. -->
+
+# Who writes what
+
+A controller cannot make a write that is not in this table (\`controllers/runtime/execute.ts\`). Admission policies (\`crds/admission/\`) restrict agents and users.
+
+${writersTable()}
+The membership controller also writes the ConfigMap \`quorate-corosync\`. Each agent writes its Lease \`quorate-agent-<node>\`, which the CRM takes to fence the node.
+`;
+}
+
 export function writersTable(): string {
   const rows = WRITERS.map((writer) => {
     const also = [
