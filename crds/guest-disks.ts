@@ -1,7 +1,27 @@
 /** Which volumes of a guest have disks, and how new the data is that each node has of them. */
 import { PROVISIONED_ANNOTATION } from "./names.ts";
-import type { Cluster, Guest, ReplicationJob } from "./types.ts";
+import type { Cluster, Guest, GuestVolume, ReplicationJob } from "./types.ts";
 import { isInFuture } from "./wrong-clock.ts";
+
+/** The volumes that hold the state of a machine's firmware and TPM. As volumes, they are in each snapshot, copy and move of the guest. */
+export const STATE_VOLUMES = { uefi: "uefi-vars", secureBoot: "uefi-secure-vars", tpm: "tpm-state" } as const;
+
+/** All volumes of the guest: those of its spec, then those of `STATE_VOLUMES` that it needs. These stay on the storage where they were made. */
+export function volumesOf({ spec: { volumes = [], machine }, status }: Guest): readonly GuestVolume[] {
+  const [first] = volumes;
+  const names = [
+    ...(machine?.firmware === "UEFI" ? [STATE_VOLUMES[machine.secureBoot === "Enabled" ? "secureBoot" : "uefi"]] : []),
+    ...(machine?.tpm === "Enabled" ? [STATE_VOLUMES.tpm] : []),
+  ];
+  if (first === undefined || names.length === 0) return volumes;
+  const state = names.map((name) => ({
+    name,
+    storageName: status?.volumes?.find((known) => known.name === name)?.storageName ?? first.storageName,
+    size: "4Mi",
+    replicate: volumes.some(({ replicate }) => replicate),
+  }));
+  return [...volumes, ...state];
+}
 
 /** Whether the guest has had disks before. Its status says so, or, if that was lost, its annotation. */
 export function hadDisks({ metadata, status }: Guest): boolean {
@@ -15,7 +35,7 @@ export function hadDisks({ metadata, status }: Guest): boolean {
  * A person who knows it can write the names of the others into the annotation.
  */
 export function newVolumes(guest: Guest): ReadonlySet<string> {
-  const names = (guest.spec.volumes ?? []).map(({ name }) => name);
+  const names = volumesOf(guest).map(({ name }) => name);
   if (!hadDisks(guest)) return new Set(names);
   const known = guest.status?.volumes ?? [];
   const had = known.length > 0 ? known.map(({ name }) => name) : namedByPerson(guest);
@@ -73,7 +93,7 @@ export function dataTimesOf(
   wallMs: number,
 ): (node: string) => number | undefined {
   const fresh = newVolumes(guest);
-  const volumes = (guest.spec.volumes ?? []).map(({ name, storageName, replicate }) => {
+  const volumes = volumesOf(guest).map(({ name, storageName, replicate }) => {
     const storage = spec.storages?.find((each) => each.name === storageName);
     const isEverywhere = storage?.shared === true || fresh.has(name);
     const copies = copyTimes(replicate && storage?.type !== "Directory" ? jobs : [], wallMs, name);

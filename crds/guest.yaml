@@ -237,7 +237,7 @@ spec:
                       format: int32
                       minimum: 1
                       maximum: 65535
-                      description: The TCP port.
+                      description: The TCP port. No default.
                     address:
                       type: string
                       maxLength: 45
@@ -627,7 +627,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              description: Name of a Secret in the namespace of the guest.
+                              description: Name of a Secret in the namespace of the guest. No default.
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                                   message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
@@ -650,7 +650,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              description: Name of a Secret in the namespace of the guest.
+                              description: Name of a Secret in the namespace of the guest. No default.
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                                   message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
@@ -658,7 +658,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              description: Name of a ConfigMap in the namespace of the guest.
+                              description: Name of a ConfigMap in the namespace of the guest. No default.
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                                   message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens
@@ -681,7 +681,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              description: Name of a Secret in the namespace of the guest.
+                              description: Name of a Secret in the namespace of the guest. No default.
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                                   message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
@@ -689,7 +689,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                              description: Name of a ConfigMap in the namespace of the guest.
+                              description: Name of a ConfigMap in the namespace of the guest. No default.
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                                   message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens

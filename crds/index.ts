@@ -21,7 +21,17 @@ export { ADOPT_ANNOTATION, ADOPTED, beginAnew, decidedOf, isAdopted } from "./ad
 export { conditionOf, type Finding, findCondition } from "./conditions.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
-export { copyTimes, dataTimesOf, hadDisks, isNewestOn, newVolumes, nodeOfDisk, UNKNOWN_TIME } from "./guest-disks.ts";
+export {
+  copyTimes,
+  dataTimesOf,
+  hadDisks,
+  isNewestOn,
+  newVolumes,
+  nodeOfDisk,
+  STATE_VOLUMES,
+  UNKNOWN_TIME,
+  volumesOf,
+} from "./guest-disks.ts";
 export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {
   AUTHORITIES,

@@ -2049,7 +2049,7 @@ export interface GuestReadinessProbe {
    */
   type: GuestProbeType;
   /**
-   * The TCP port.
+   * The TCP port. No default.
    */
   port?: number;
   /**
@@ -2342,7 +2342,7 @@ export interface GuestCloudInit {
  */
 export interface GuestSecretKey {
   /**
-   * Name of a Secret in the namespace of the guest.
+   * Name of a Secret in the namespace of the guest. No default.
    */
   secretName: string;
   /**
@@ -2356,11 +2356,11 @@ export interface GuestSecretKey {
  */
 export interface GuestUserData {
   /**
-   * Name of a Secret in the namespace of the guest.
+   * Name of a Secret in the namespace of the guest. No default.
    */
   secretName?: string;
   /**
-   * Name of a ConfigMap in the namespace of the guest.
+   * Name of a ConfigMap in the namespace of the guest. No default.
    */
   configMapName?: string;
   /**
@@ -2374,11 +2374,11 @@ export interface GuestUserData {
  */
 export interface GuestNetworkData {
   /**
-   * Name of a Secret in the namespace of the guest.
+   * Name of a Secret in the namespace of the guest. No default.
    */
   secretName?: string;
   /**
-   * Name of a ConfigMap in the namespace of the guest.
+   * Name of a ConfigMap in the namespace of the guest. No default.
    */
   configMapName?: string;
   /**
@@ -2576,120 +2576,6 @@ export interface GuestDevice {
  */
 export type GuestDeviceBus = "PCI" | "PCIBridge" | "SCSI" | "SATA" | "CD";
 export const GuestDeviceBus = ["PCI", "PCIBridge", "SCSI", "SATA", "CD"] as const;
-
-/**
- * A disk image or an ISO for machines. Each node that needs it downloads it, checks its digest and converts it to raw.
- * It may be qcow2, raw, vmdk, vhdx or ISO, also compressed with xz, gzip or zstd. Without a url it is uploaded with
- * "kubectl quorate image upload".
- */
-export interface GuestImage {
-  apiVersion: "quorate.dev/v1alpha1";
-  kind: "GuestImage";
-  /**
-   * Where the image comes from, and how it is verified. A change affects only disks that are made later, and CDs at the
-   * next start.
-   */
-  spec: GuestImageSpec;
-  /**
-   * Which nodes have the image. Each agent writes the entry of its node, and the controllers write the rest.
-   */
-  status?: GuestImageStatus;
-  metadata: ObjectMeta;
-}
-
-/**
- * Where the image comes from, and how it is verified. A change affects only disks that are made later, and CDs at the
- * next start.
- */
-export interface GuestImageSpec {
-  /**
-   * Where the hosts download it, by HTTP or HTTPS. Default: none, it is uploaded.
-   */
-  url?: string;
-  /**
-   * Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL.
-   */
-  digest?: string;
-  /**
-   * A checksum file that lists the file name of url, such as SHA256SUMS or SHA512SUMS. It is read once, when a node
-   * first needs the image, and again after a change of the spec. Give this or digest.
-   */
-  checksumURL?: string;
-}
-
-/**
- * Which nodes have the image. Each agent writes the entry of its node, and the controllers write the rest.
- */
-export interface GuestImageStatus {
-  /**
-   * The metadata.generation of the spec that this status answers.
-   */
-  observedGeneration?: number;
-  /**
-   * The digest that every node verifies. It stays until the spec changes, even if the checksum file changes.
-   */
-  digest?: string;
-  /**
-   * The nodes in one line, for kubectl get.
-   */
-  summary?: string;
-  /**
-   * The nodes that have the image or need it.
-   */
-  nodes?: GuestImageNode[];
-  /**
-   * What is true at the moment, each with a reason and a message: Ready (each node that needs the image has it).
-   */
-  conditions?: Condition[];
-}
-
-/**
- * One node.
- */
-export interface GuestImageNode {
-  /**
-   * Name of the ClusterNode.
-   */
-  name: string;
-  /**
-   * The metadata.generation of the spec that this entry answers.
-   */
-  observedGeneration?: number;
-  /**
-   * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
-   */
-  state: GuestImageState;
-  /**
-   * The digest that this node verifies, or that it found in the checksum file.
-   */
-  digest?: string;
-  /**
-   * How much is downloaded, in percent. Absent if the server does not tell the length.
-   */
-  progress?: number;
-  /**
-   * What the file was found to be, for example qcow2 or raw+xz.
-   */
-  format?: string;
-  /**
-   * Size of the disk in the image. A volume must be at least as large.
-   */
-  sizeBytes?: number;
-  /**
-   * Why it is not Ready, one CamelCase word for machines.
-   */
-  reason?: string;
-  /**
-   * The progress, or the cause and the remedy, for people.
-   */
-  message?: string;
-}
-
-/**
- * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
- */
-export type GuestImageState = "Pending" | "Downloading" | "Converting" | "Ready" | "Failed";
-export const GuestImageState = ["Pending", "Downloading", "Converting", "Ready", "Failed"] as const;
 
 /**
  * Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node
