@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
 import { type Clock, systemClock } from "../../lib/clock.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import type { Host } from "../host/index.ts";
 import { type GuestVolume, snapshotName } from "../storage/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
@@ -155,30 +156,29 @@ for (const made of [[], ["mine", "empty"]])
     },
   );
 
-test("the hold of a job that is gone keeps no snapshot; that of another job does", {
-  skip: skip || (underTest.name === "zfs-fuse" && "ZFS in user space does not tell holds: make test-long"),
-}, async () => {
-  const { snapshot } = succeeded(await run());
-  await lab.n1.storage.replication?.hold(root, `${vmid}-7`, [snapshot]);
-  for (const other of [`${vmid}-7`, `${vmid}-8`]) {
-    for (let i = 0; i < 2; i++) succeeded(await runWith({}, { jobs: [`${vmid}-0`, other] }));
-    assert.equal((await snapshots(lab.n1, root)).includes(snapshot), other === `${vmid}-7`);
-  }
-});
+// ZFS in user space does not list holds.
+if (underTest.name !== "zfs-fuse")
+  test("the hold of a job that is gone keeps no snapshot; that of another job does", anyStorage, async () => {
+    const { snapshot } = succeeded(await run());
+    await lab.n1.storage.replication?.hold(root, `${vmid}-7`, [snapshot]);
+    for (const other of [`${vmid}-7`, `${vmid}-8`]) {
+      for (let i = 0; i < 2; i++) succeeded(await runWith({}, { jobs: [`${vmid}-0`, other] }));
+      assert.equal((await snapshots(lab.n1, root)).includes(snapshot), other === `${vmid}-7`);
+    }
+  });
 
-test("a rate limit holds within 5 % over ten seconds, and changes no data", {
-  skip: skip || (process.env.QUORATE_LONG !== "1" && "takes long: make test-long"),
-}, async () => {
-  await scribble(lab.n1, root, { mib: 4 });
-  const rates: number[] = [];
-  const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], bytesPerSecond: 250_000 };
-  succeeded(
-    await replicate(request, { ...lab.parts(lab.n1, lab.n2), onProgress: (now) => rates.push(now.bytesPerSecond) }),
-  );
-  const mean = rates.slice(1, 6).reduce((sum, rate) => sum + rate / 5, 0);
-  assert.ok(Math.abs(mean / request.bytesPerSecond - 1) < 0.05, String(rates));
-  assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
-});
+if (LONG)
+  test("a rate limit holds within 5 % over ten seconds, and changes no data", anyStorage, async () => {
+    await scribble(lab.n1, root, { mib: 4 });
+    const rates: number[] = [];
+    const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], bytesPerSecond: 250_000 };
+    succeeded(
+      await replicate(request, { ...lab.parts(lab.n1, lab.n2), onProgress: (now) => rates.push(now.bytesPerSecond) }),
+    );
+    const mean = rates.slice(1, 6).reduce((sum, rate) => sum + rate / 5, 0);
+    assert.ok(Math.abs(mean / request.bytesPerSecond - 1) < 0.05, String(rates));
+    assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+  });
 
 test(
   "a source that was broken into cannot have its copy mounted somewhere, with all of it or with a difference",

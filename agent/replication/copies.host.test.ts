@@ -114,46 +114,50 @@ for (const [slow, fast] of [
     },
   );
 
-test("three jobs at once, late and broken at random: any two copies keep a common base, and few snapshots stay", {
-  skip: skip || (underTest.name !== "btrfs" && "needs many fast runs: make test-long plays it on btrfs"),
-}, async () => {
-  const targets = ["n2", "n3", "n4"];
-  const jobs = targets.map((_, number) => `${vmid}-${number}`);
-  for (const [number, to] of targets.entries()) await run(number, "n1", to);
-  const mishap = async () => {
-    await systemClock.sleep(randomInt(300));
-    if (randomInt(8) === 0) throw new QuorateError("ConnectionLost", "cut");
-  };
-  const someRuns = async (target: string, number: number) => {
-    const parts = lab.parts(lab.node("n1"), lab.node(target));
-    const receive = parts.target.receive.bind(parts.target);
-    parts.target.receive = (stream) => mishap().then(() => receive(stream).finally(mishap));
-    for (let left = randomInt(4); left > 0; left--) {
-      const result = await replicate(
-        { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes, jobs },
-        parts,
-      );
-      if (result.outcome === "Failed") failed(result, "ConnectionLost");
-    }
-  };
-  for (let round = 0; round < 15; round++) {
-    await Promise.all(targets.map(someRuns));
-    const all = await Promise.all(nodes.map((name) => snapshots(lab.node(name), root)));
-    for (const one of all)
-      assert.ok(
-        all.every((other) => other.some((name) => one.includes(name))),
-        all.join("\n"),
-      );
-  }
-  for (const number of [0, 1, 2, 0, 1, 2]) await run(number, "n1", targets[number] ?? "");
-  for (const name of nodes) {
-    const [state] = await lab.node(name).storage.inspect([root]);
-    assert.ok(
-      (state?.versions.length ?? 0) <= nodes.length,
-      `${name}: ${state?.versions.map((one) => `${one.name} ${one.holds} ${one.newestOn}`).join("\n")}`,
-    );
-  }
-});
+// It needs many fast runs.
+if (underTest.name === "btrfs")
+  test(
+    "three jobs at once, late and broken at random: any two copies keep a common base, and few snapshots stay",
+    anyStorage,
+    async () => {
+      const targets = ["n2", "n3", "n4"];
+      const jobs = targets.map((_, number) => `${vmid}-${number}`);
+      for (const [number, to] of targets.entries()) await run(number, "n1", to);
+      const mishap = async () => {
+        await systemClock.sleep(randomInt(300));
+        if (randomInt(8) === 0) throw new QuorateError("ConnectionLost", "cut");
+      };
+      const someRuns = async (target: string, number: number) => {
+        const parts = lab.parts(lab.node("n1"), lab.node(target));
+        const receive = parts.target.receive.bind(parts.target);
+        parts.target.receive = (stream) => mishap().then(() => receive(stream).finally(mishap));
+        for (let left = randomInt(4); left > 0; left--) {
+          const result = await replicate(
+            { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes, jobs },
+            parts,
+          );
+          if (result.outcome === "Failed") failed(result, "ConnectionLost");
+        }
+      };
+      for (let round = 0; round < 15; round++) {
+        await Promise.all(targets.map(someRuns));
+        const all = await Promise.all(nodes.map((name) => snapshots(lab.node(name), root)));
+        for (const one of all)
+          assert.ok(
+            all.every((other) => other.some((name) => one.includes(name))),
+            all.join("\n"),
+          );
+      }
+      for (const number of [0, 1, 2, 0, 1, 2]) await run(number, "n1", targets[number] ?? "");
+      for (const name of nodes) {
+        const [state] = await lab.node(name).storage.inspect([root]);
+        assert.ok(
+          (state?.versions.length ?? 0) <= nodes.length,
+          `${name}: ${state?.versions.map((one) => `${one.name} ${one.holds} ${one.newestOn}`).join("\n")}`,
+        );
+      }
+    },
+  );
 
 describe("the guest is recovered on n2 after n1 died", { skip }, () => {
   for (const [last, runs] of Object.entries({

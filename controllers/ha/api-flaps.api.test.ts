@@ -18,10 +18,7 @@ import { timingsToFenceBy } from "../timings-in-force.ts";
 import { Crm } from "./index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
-const LONG = process.env.QUORATE_LONG === "1";
-const skip =
-  whyNoControlPlane() ??
-  (LONG ? false : "two minutes of real time: make test-long; the simulator plays it in each run");
+const skip = whyNoControlPlane() ?? false;
 const RENEWAL_MS = 1_000;
 /** For rounds and renewals on a busy machine. */
 const SLACK_MS = 30_000;

@@ -3,14 +3,14 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { type LabHost, waitFor } from "../../lab/index.ts";
+import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { neverTwo } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 import { hostOf, installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
-const skip = unlessLong("agent/ha/step/boot.test.ts has the order, and the simulator cuts hosts that boot");
+const skip = whyNoLab() ?? false;
 const SLOWLY = { intervalMs: 500 };
 const CUTS = 20;
 

@@ -1,19 +1,19 @@
 /**
- * Replication under random faults. `QUORATE_MINUTES` says for how long [60]. `QUORATE_SEED` repeats the faults of an earlier run, but not their
+ * Replication under random faults. `QUORATE_MINUTES` says for how long [12]. `QUORATE_SEED` repeats the faults of an earlier run, but not their
  * timing. The guests stay on their nodes: there-and-back.lab.test.ts has the failovers.
  */
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { Random } from "../../simulator/random.ts";
 import { BLOCK_BYTES, LabVolume, STORAGES } from "./lab-volume.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 
-const skip = unlessLong("failover.lab.test.ts kills one agent in a transfer");
-const MINUTES = Number(process.env.QUORATE_MINUTES ?? 60);
+const skip = whyNoLab() ?? false;
+const MINUTES = Number(process.env.QUORATE_MINUTES ?? 12);
 const SEED = Number(process.env.QUORATE_SEED ?? randomInt(2 ** 31));
 const PATIENCE_MS = 15 * 60_000;
 /** The guests write to so many blocks, evenly spread over their disks. Only the last check reads the holes between them. */

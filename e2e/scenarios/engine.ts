@@ -3,7 +3,7 @@ import { before, it } from "node:test";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
-import { inLongRun, type Scene } from "./scene.ts";
+import type { Scene } from "./scene.ts";
 import { condition, hostOf, processOf, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
 import { type ProcessWatch, witnessOf } from "./twice.ts";
@@ -198,7 +198,7 @@ export function engineScenarios(scene: () => Scene): void {
     assert.deepEqual(expirations(host), expired, "the watchdog fired");
   });
 
-  inLongRun("power off, policy Freeze: its guest waits for it", async () => {
+  it("power off, policy Freeze: its guest waits for it", async () => {
     await installed.patch("cluster", "lab", { ha: { shutdownPolicy: "Freeze" } });
     const host = await untilRunsOn(undefined);
     await host.shutdown(120_000);
@@ -213,7 +213,7 @@ export function engineScenarios(scene: () => Scene): void {
     timeline.record();
   });
 
-  inLongRun("reboot, policy Migrate: its guest is moved away before, and comes back", async () => {
+  it("reboot, policy Migrate: its guest is moved away before, and comes back", async () => {
     await installed.patch("cluster", "lab", { ha: { shutdownPolicy: "Migrate" } });
     const host = await untilRunsOn(undefined);
     const expired = expirations(host);

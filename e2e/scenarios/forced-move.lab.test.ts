@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, waitFor } from "../../lab/index.ts";
+import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 
-const skip = unlessLong("controllers/ha/forced-move.test.ts has the decisions");
+const skip = whyNoLab() ?? false;
 const JOB = "web1.n2";
 
 async function install(lab: Lab): Promise<Installed> {

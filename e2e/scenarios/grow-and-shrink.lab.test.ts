@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findCondition } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, neverTwo, removeNodes, undisturbed } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 import { installSharedGuest, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
 import { witnessOf } from "./twice.ts";
 
-const skip = unlessLong("controller.api.test.ts and render.host.test.ts join fewer hosts");
+const skip = whyNoLab() ?? false;
 const CONF = "/etc/corosync/corosync.conf";
 const KEY = "/etc/corosync/authkey";
 const STRANGER = "quorate-guest-elsewhere.web9.service";

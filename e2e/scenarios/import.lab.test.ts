@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type LabHost, waitFor } from "../../lab/index.ts";
+import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed, NAMESPACE } from "../../lab/installed/index.ts";
 import { startCorosync, untilVotes } from "./lab-corosync.ts";
 import { quorumLosses } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 
-const skip = unlessLong("import-conf.host.test.ts takes over a real corosync, and import.api.test.ts the objects");
+const skip = whyNoLab() ?? false;
 const SLOWLY = { intervalMs: 2_000 };
 
 describe("hosts whose corosync was set up by hand", { skip }, () => {

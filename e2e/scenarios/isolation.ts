@@ -3,12 +3,12 @@ import { before, it } from "node:test";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
-import { inLongRun, LONG, type Scene } from "./scene.ts";
+import type { Scene } from "./scene.ts";
 import { hostOf, processOf, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { witnessOf } from "./twice.ts";
 
-const WITHOUT_NETWORK_MS = LONG ? 600_000 : 30_000;
+const WITHOUT_NETWORK_MS = 600_000;
 const CLUSTER_NETWORK = { traffic: "corosync" } as const;
 
 /** Hosts that lose the network of the cluster, or their corosync, and still reach the API server. None of them is ever reset for that. */
@@ -55,7 +55,7 @@ export function isolationScenarios(scene: () => Scene): void {
     );
   });
 
-  inLongRun("corosync is dead for good on one host: its guest starts elsewhere, and no host resets", async () => {
+  it("corosync is dead for good on one host: its guest starts elsewhere, and no host resets", async () => {
     await givesUp(
       "corosync dead",
       async (host) => {
@@ -83,22 +83,19 @@ export function isolationScenarios(scene: () => Scene): void {
     noHostWasReset();
   });
 
-  inLongRun(
-    "the cluster's network is dead, then the API server is, too: hosts reset, and guests start once",
-    async () => {
-      for (const each of lab.hosts) await each.cut(CLUSTER_NETWORK);
-      await systemClock.sleep(30_000);
-      noHostWasReset();
-      await lab.controlPlane.stopApiServer();
-      await waitFor(() => lab.hosts.some((each) => !each.isOn()), 30_000, "the host with the guest to be reset");
-      await lab.controlPlane.startApiServer();
-      for (const each of lab.hosts) {
-        await each.heal();
-        await each.powerOn();
-      }
-      for (const each of lab.hosts) await untilOnline(installed, each);
-      await installed.untilRunning("web1", 120_000);
-      assert.equal(witnessOf(lab, SHARED).twice, undefined, "the guest met itself");
-    },
-  );
+  it("the cluster's network is dead, then the API server is, too: hosts reset, and guests start once", async () => {
+    for (const each of lab.hosts) await each.cut(CLUSTER_NETWORK);
+    await systemClock.sleep(30_000);
+    noHostWasReset();
+    await lab.controlPlane.stopApiServer();
+    await waitFor(() => lab.hosts.some((each) => !each.isOn()), 30_000, "the host with the guest to be reset");
+    await lab.controlPlane.startApiServer();
+    for (const each of lab.hosts) {
+      await each.heal();
+      await each.powerOn();
+    }
+    for (const each of lab.hosts) await untilOnline(installed, each);
+    await installed.untilRunning("web1", 120_000);
+    assert.equal(witnessOf(lab, SHARED).twice, undefined, "the guest met itself");
+  });
 }

@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { type Lab, labUp, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
-import { LONG } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
-const skip = (LONG ? whyNoLab() : "make test-long cuts the cluster's network of a replicated guest") ?? false;
+const skip = whyNoLab() ?? false;
 
 /** A host that lost only the cluster's network sends what its guest wrote last, before the guest starts elsewhere. */
 describe("a replicated guest of an isolated host", { skip }, () => {

@@ -7,14 +7,14 @@ import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { untilVotes } from "./lab-corosync.ts";
-import { inLongRun, LONG, type Scene } from "./scene.ts";
+import type { Scene } from "./scene.ts";
 import { condition, hostOf, processOf, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { type ProcessWatch, witnessOf } from "./twice.ts";
 
-const API_OUTAGE_MS = LONG ? 300_000 : 45_000;
-const AGENT_OUTAGE_MS = LONG ? 180_000 : 30_000;
-const FROZEN_HOST_MS = LONG ? 120_000 : 30_000;
+const API_OUTAGE_MS = 300_000;
+const AGENT_OUTAGE_MS = 180_000;
+const FROZEN_HOST_MS = 120_000;
 const WATCHDOG_MS = 10_000;
 const KEEPER_DROP_IN = "/run/systemd/system/quorate-keeper.service.d";
 const AGENT = "/quorate.mjs agent/";
@@ -33,8 +33,6 @@ const COROSYNC_PACKAGES = [
  * Outages of parts on real hosts: those that must move nothing (API server, agent, keeper), and those after which a host
  * resets itself and its guest is recovered. The guest's second disk is on ground that all hosts share: the guest itself
  * claims it all the time and leaves a mark when it finds another one of itself.
- *
- * `make test-long` lets each outage last as long as an administrator would call it one, and has more of them.
  */
 export function outageScenarios(scene: () => Scene): void {
   let lab: Lab;
@@ -105,7 +103,7 @@ export function outageScenarios(scene: () => Scene): void {
       const until = systemClock.elapsedMs() + AGENT_OUTAGE_MS;
       await work(host, until);
       // A kubelet waits up to five minutes before it starts a container again that ended so often.
-      const back = LONG ? 330_000 : 120_000;
+      const back = 330_000;
       await waitFor(async () => (await agentReady(host)) === "True", back, `AgentReady=True of ${host.name}`);
     });
   }
@@ -121,41 +119,35 @@ export function outageScenarios(scene: () => Scene): void {
   });
 
   // A kubelet waits longer before each restart. That means minutes of waiting, and the scenario above checks the same.
-  inLongRun(
-    `agent killed again and again for ${AGENT_OUTAGE_MS / 1000} s: AgentReady says so, nothing moves, all in order after`,
-    async () => {
-      await agentOutage(async (host, until) => {
-        let seen = false;
-        while (systemClock.elapsedMs() < until) {
-          await host.kill(AGENT).catch(() => undefined);
-          seen ||= (await agentReady(host)) === "False";
-          await systemClock.sleep(500);
-        }
-        assert.ok(seen, "AgentReady never became False");
-      });
-    },
-  );
+  it(`agent killed again and again for ${AGENT_OUTAGE_MS / 1000} s: AgentReady says so, nothing moves, all in order after`, async () => {
+    await agentOutage(async (host, until) => {
+      let seen = false;
+      while (systemClock.elapsedMs() < until) {
+        await host.kill(AGENT).catch(() => undefined);
+        seen ||= (await agentReady(host)) === "False";
+        await systemClock.sleep(500);
+      }
+      assert.ok(seen, "AgentReady never became False");
+    });
+  });
 
-  inLongRun(
-    `agent's pod deleted again and again for ${AGENT_OUTAGE_MS / 1000} s: nothing moves, all in order after`,
-    async () => {
-      await agentOutage(async (host, until) => {
-        let deleted = 0;
-        while (systemClock.elapsedMs() < until) {
-          const pods = await lab.kubectl([
-            ...["get", "pods", "-n", "quorate-system", "-o", "name", "-l", "app.kubernetes.io/component=agent"],
-            ...["--field-selector", `spec.nodeName=${host.name}`],
-          ]);
-          for (const pod of pods.split("\n").filter(Boolean)) {
-            await lab.kubectl(["delete", pod, "-n", "quorate-system", "--grace-period=1", "--wait=true"]);
-            deleted += 1;
-          }
-          await systemClock.sleep(500);
+  it(`agent's pod deleted again and again for ${AGENT_OUTAGE_MS / 1000} s: nothing moves, all in order after`, async () => {
+    await agentOutage(async (host, until) => {
+      let deleted = 0;
+      while (systemClock.elapsedMs() < until) {
+        const pods = await lab.kubectl([
+          ...["get", "pods", "-n", "quorate-system", "-o", "name", "-l", "app.kubernetes.io/component=agent"],
+          ...["--field-selector", `spec.nodeName=${host.name}`],
+        ]);
+        for (const pod of pods.split("\n").filter(Boolean)) {
+          await lab.kubectl(["delete", pod, "-n", "quorate-system", "--grace-period=1", "--wait=true"]);
+          deleted += 1;
         }
-        assert.ok(deleted >= 3, `only ${deleted} pods were there to delete`);
-      });
-    },
-  );
+        await systemClock.sleep(500);
+      }
+      assert.ok(deleted >= 3, `only ${deleted} pods were there to delete`);
+    });
+  });
 
   it("keeper killed: it is back before the watchdog fires", async () => {
     await undisturbed(async (host) => {
@@ -168,7 +160,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  inLongRun("keeper frozen: systemd starts it anew before the watchdog fires", async () => {
+  it("keeper frozen: systemd starts it anew before the watchdog fires", async () => {
     await undisturbed(async (host) => {
       await host.freeze("quorate-keeper");
       await systemClock.sleep(2 * WATCHDOG_MS);
@@ -176,47 +168,43 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  inLongRun(
-    "corosync's packages installed anew on each host, all busy: no host resets, the guest runs on",
-    async () => {
-      const folder = join(lab.shared, "packages");
-      mkdirSync(folder, { recursive: true });
-      await execa("apt-get", ["download", "--quiet", ...COROSYNC_PACKAGES], { cwd: folder, timeout: 120_000 });
-      const burn = [
-        "--unit=burn",
-        "--collect",
-        "--property=CPUWeight=100",
-        "sh",
-        "-c",
-        "sha256sum /dev/zero & sha256sum /dev/zero; wait",
-      ];
-      await undisturbed(async () => {
-        for (const host of lab.hosts) await host.run("systemd-run", burn);
-        const timeline = new Timeline("corosync's packages installed anew");
-        try {
-          for (const host of lab.hosts) {
-            const started = () => host.output("systemctl", ["show", "corosync", "-p", "ExecMainPID"]);
-            const before = await started();
-            const least = await leastTimeLeft(host, async () => {
-              await host.run("sh", ["-c", 'dpkg --install "$0"/*.deb', "/srv/shared/packages"], { timeoutMs: 120_000 });
-              assert.notEqual(await started(), before, "corosync was not restarted");
-              // The objects may be older than the restart. The next host must not be restarted while this one is away.
-              await untilVotes(host, lab.hosts.length);
-              await untilOnline(installed, host);
-            });
-            const words =
-              least === undefined ? "not armed" : `its watchdog had ${least.toFixed(1)} s left at the least`;
-            timeline.mark(`${host.name} (${words})`);
-          }
-        } finally {
-          timeline.record();
-          // One that was reset has no such unit any more.
-          for (const host of lab.hosts) await host.run("systemctl", ["stop", "burn"]).catch(() => undefined);
+  it("corosync's packages installed anew on each host, all busy: no host resets, the guest runs on", async () => {
+    const folder = join(lab.shared, "packages");
+    mkdirSync(folder, { recursive: true });
+    await execa("apt-get", ["download", "--quiet", ...COROSYNC_PACKAGES], { cwd: folder, timeout: 120_000 });
+    const burn = [
+      "--unit=burn",
+      "--collect",
+      "--property=CPUWeight=100",
+      "sh",
+      "-c",
+      "sha256sum /dev/zero & sha256sum /dev/zero; wait",
+    ];
+    await undisturbed(async () => {
+      for (const host of lab.hosts) await host.run("systemd-run", burn);
+      const timeline = new Timeline("corosync's packages installed anew");
+      try {
+        for (const host of lab.hosts) {
+          const started = () => host.output("systemctl", ["show", "corosync", "-p", "ExecMainPID"]);
+          const before = await started();
+          const least = await leastTimeLeft(host, async () => {
+            await host.run("sh", ["-c", 'dpkg --install "$0"/*.deb', "/srv/shared/packages"], { timeoutMs: 120_000 });
+            assert.notEqual(await started(), before, "corosync was not restarted");
+            // The objects may be older than the restart. The next host must not be restarted while this one is away.
+            await untilVotes(host, lab.hosts.length);
+            await untilOnline(installed, host);
+          });
+          const words = least === undefined ? "not armed" : `its watchdog had ${least.toFixed(1)} s left at the least`;
+          timeline.mark(`${host.name} (${words})`);
         }
-      });
-      assert.equal((await (await hostOf(installed)).watchdog()).armed, true, "the watchdog is no longer armed");
-    },
-  );
+      } finally {
+        timeline.record();
+        // One that was reset has no such unit any more.
+        for (const host of lab.hosts) await host.run("systemctl", ["stop", "burn"]).catch(() => undefined);
+      }
+    });
+    assert.equal((await (await hostOf(installed)).watchdog()).armed, true, "the watchdog is no longer armed");
+  });
 
   /** A fault after which the host must be reset by its watchdog and its guest be recovered, once. */
   async function resets(
@@ -261,7 +249,7 @@ export function outageScenarios(scene: () => Scene): void {
     return items.reduce((sum, { count, series }) => sum + Math.max(1, series?.count ?? 0, count ?? 0), 0);
   }
 
-  inLongRun("keeper frozen where nobody starts it again: the host resets, its guest recovers", async () => {
+  it("keeper frozen where nobody starts it again: the host resets, its guest recovers", async () => {
     await resets("keeper frozen", async (host) => {
       await host.run("mkdir", ["-p", KEEPER_DROP_IN]);
       await host.run("tee", [`${KEEPER_DROP_IN}/none.conf`], { input: "[Service]\nWatchdogSec=0\n" });
@@ -299,7 +287,7 @@ export function outageScenarios(scene: () => Scene): void {
     );
   });
 
-  inLongRun("power lost: the guest recovers", async () => {
+  it("power lost: the guest recovers", async () => {
     await resets("power lost", (host) => host.powerOff());
   });
 

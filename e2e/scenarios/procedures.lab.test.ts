@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { waitFor } from "../../lab/index.ts";
+import { waitFor, whyNoLab } from "../../lab/index.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { addNetwork, moveLink, removeNodes, undisturbed, untilLinkIn, untilRolledOut } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 import { installSharedGuest, untilOnline } from "./shared-guest.ts";
 import { Timeline } from "./timeline.ts";
 
-const skip = unlessLong("controllers/membership/life.test.ts has the steps without hosts");
+const skip = whyNoLab() ?? false;
 const FIRST = ["n1", "n2", "n3"];
 
 describe("procedures of membership come to their end", { skip }, () => {

@@ -4,7 +4,7 @@ import { before, it } from "node:test";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
-import { inLongRun, type Scene } from "./scene.ts";
+import type { Scene } from "./scene.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { processesOf, ranTwice, THREE_GUESTS, untilStartedOn, whereItRuns } from "./three-guests.ts";
 import { Timeline } from "./timeline.ts";
@@ -75,7 +75,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     return (await Promise.all(counts)).some((count) => Number(count) > 0);
   }
 
-  inLongRun("after moves: guests stay where they were moved to, as the same processes", async () => {
+  it("after moves: guests stay where they were moved to, as the same processes", async () => {
     await installed.replicate("db1.n1");
     await installed.replicate("db1.n3");
     await lab.controlPlane.saveStore(backup());

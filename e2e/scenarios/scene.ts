@@ -1,21 +1,10 @@
-import { after, before, beforeEach, it } from "node:test";
-import { type Lab, labUp, whyNoLab } from "../../lab/index.ts";
+import { after, before, beforeEach } from "node:test";
+import { type Lab, labUp } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
 
-/** Set by `make test-long`. */
-export const LONG = process.env.QUORATE_LONG === "1";
-
-/** A scenario that only `make test-long` plays: it takes long, and a shorter one here, or a simulated one, checks the same rule. */
-export function inLongRun(name: string, scenario: () => Promise<void>): void {
-  if (LONG) it(name, scenario);
-}
-
-/** The option `skip` of a suite that only `make test-long` plays. @param instead what `make test` has of it */
-export function unlessLong(instead: string): string | false {
-  return (LONG ? whyNoLab() : `only make test-long plays it; ${instead}`) ?? false;
-}
+export { LONG } from "../../lib/testing/long.ts";
 
 /** A lab with Quorate and guests. The machine's process table is watched for guests that run twice. */
 export interface Scene {

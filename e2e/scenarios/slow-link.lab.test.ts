@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { LabVolume, STORAGES } from "./lab-volume.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 
-const skip = unlessLong("agent/replication has tests of the limits, and of moves during runs");
+const skip = whyNoLab() ?? false;
 const LINK = { network: "10.6.0.0/24" };
 const LINK_BYTES = 50e6 / 8;
 /** One queue for all traffic, with room for 1000 frames as in a network card: 240 ms when it is full. */

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest, RecoveryPoint } from "../../crds/index.ts";
-import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { STORAGES } from "./lab-volume.ts";
 import { addNetwork, moveLink } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
-const skip = unlessLong("failover.lab.test.ts goes there and back once");
+const skip = whyNoLab() ?? false;
 const ROUNDS = 10;
 const JOB = "web1.n2";
 /** The guest's third and fourth disk, as its host has them. Its second one is the witness. */

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, waitFor } from "../../lab/index.ts";
+import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";
-import { sceneOf, unlessLong } from "./scene.ts";
+import { sceneOf } from "./scene.ts";
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
-const skip = unlessLong("qdevice.host.test.ts has real QDevices");
+const skip = whyNoLab() ?? false;
 const ROUNDS = 10;
 const PAIR = ["n1", "n2"];
 const QNETD = ["-n", "quorate-system", "pod", "quorate-qnetd-0"];

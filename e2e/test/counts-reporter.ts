@@ -2,20 +2,16 @@ import type { TestEvent } from "node:test/reporters";
 
 /**
  * A node:test reporter that writes one JSON line for each finished test (and suite whose set-up failed): its name, file and outcome.
- * The runner adds them up over all tiers, so that the closing line counts what was really run. Each has its time. What stands at the top of
- * a file is marked, tests and suites alike: together that is what the file costs. A test that was skipped or failed has the reason.
+ * The runner adds them up over all tiers, so that the closing line counts what was really run. Each has its time.
+ * A test that was skipped or failed has the reason.
  */
 export default async function* countsReporter(source: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of source) {
     if (event.type !== "test:pass" && event.type !== "test:fail") continue;
     const data = event.data;
-    const cost = { milliseconds: Math.round(data.details.duration_ms), ...(data.nesting === 0 ? { top: true } : {}) };
     // Its tests only say that they were cancelled. The reason is with the suite.
     const isHookFailure = event.type === "test:fail" && failureOf(event.data.details) === "hookFailed";
-    if (data.details.type === "suite" && !isHookFailure) {
-      if (data.nesting === 0) yield `${JSON.stringify({ file: data.file, ...cost })}\n`;
-      continue;
-    }
+    if (data.details.type === "suite" && !isHookFailure) continue;
     // A file that could not be loaded is reported as a failed test named after the file: it counts as one failure.
     const outcome =
       data.skip !== undefined || data.todo !== undefined ? "skipped" : event.type === "test:pass" ? "passed" : "failed";
@@ -25,7 +21,8 @@ export default async function* countsReporter(source: AsyncIterable<TestEvent>):
         : event.type === "test:fail"
           ? whyFailed(event.data.details)
           : undefined;
-    yield `${JSON.stringify({ name: data.name, file: data.file, outcome, reason, ...cost })}\n`;
+    const milliseconds = Math.round(data.details.duration_ms);
+    yield `${JSON.stringify({ name: data.name, file: data.file, outcome, reason, milliseconds })}\n`;
   }
 }
 

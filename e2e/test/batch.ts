@@ -1,0 +1,133 @@
+/** Runs a list of test files with node:test, and says what passed and what it cost. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { setPriority } from "node:os";
+import { join, relative } from "node:path";
+import { ROOT } from "./tiers.ts";
+
+export interface Batch {
+  readonly name: string;
+  readonly files: readonly string[];
+  readonly concurrency: number;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Its output is shown when it has ended, and others come first on the processors. */
+  readonly isBackground?: boolean;
+}
+
+export interface Row {
+  readonly name: string;
+  readonly outcome: "passed" | "failed" | "skipped";
+  readonly reason?: string;
+}
+
+export interface BatchResult {
+  readonly rows: readonly Row[];
+  readonly summary: readonly string[];
+}
+
+interface Cost {
+  readonly file: string;
+  readonly cpuSeconds: number;
+  readonly seconds: number;
+}
+
+const RESULTS = join(ROOT, "build/tests");
+/** Ends a file that hangs. It is far above what any file needs on a loaded machine. */
+const FILE_TIMEOUT_MS = 90 * 60_000;
+/** A batch in the background gets a tenth of a processor that others want, and all of one that they don't. */
+const BACKGROUND_NICE = 10;
+
+export async function runBatch({ name, files, concurrency, env, isBackground = false }: Batch): Promise<BatchResult> {
+  const started = Date.now();
+  const [text, out, costs] = [emptyFile(`${name}.txt`), emptyFile(`${name}.jsonl`), emptyFile(`${name}.costs.jsonl`)];
+  if (files.length === 0) return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [] };
+  if (!isBackground) console.log(`\n=== ${name} tests`);
+  const log = isBackground ? openSync(text, "w") : "inherit";
+  const child = spawn(
+    process.execPath,
+    [
+      "--test",
+      "--disable-warning=ExperimentalWarning",
+      `--import=${join(import.meta.dirname, "cpu-meter.ts")}`,
+      `--test-concurrency=${concurrency}`,
+      `--test-timeout=${FILE_TIMEOUT_MS}`,
+      "--test-reporter=spec",
+      "--test-reporter-destination=stdout",
+      `--test-reporter=${join(import.meta.dirname, "counts-reporter.ts")}`,
+      `--test-reporter-destination=${out}`,
+      ...files,
+    ],
+    {
+      cwd: ROOT,
+      stdio: ["ignore", log, log],
+      detached: isBackground,
+      // Hundreds of processes load the same sources.
+      env: { ...process.env, ...env, QUORATE_COSTS: costs, NODE_COMPILE_CACHE: join(ROOT, "build/compiled") },
+    },
+  );
+  if (isBackground) yieldProcessors(child);
+  const [status] = (await once(child, "exit")) as [number | null];
+  if (typeof log === "number") {
+    closeSync(log);
+    console.log(`\n=== ${name} tests\n${readFileSync(text, "utf8")}`);
+  }
+  const rows = readLines<Row>(out);
+  if ((status !== 0 || rows.length === 0) && !rows.some(({ outcome }) => outcome === "failed"))
+    rows.push({ name, outcome: "failed", reason: `node --test ended with ${status} after ${rows.length} tests` });
+  return { rows, summary: summaryOf(name, rows, readLines<Cost>(costs), (Date.now() - started) / 1000) };
+}
+
+export function countsOf(rows: readonly Row[]): string {
+  return ["passed", "failed", "skipped"]
+    .map((word) => `${rows.filter(({ outcome }) => outcome === word).length} ${word}`)
+    .join(", ");
+}
+
+/** With the files that cost most: where to look when the whole takes too long. */
+function summaryOf(name: string, rows: readonly Row[], costs: readonly Cost[], seconds: number): string[] {
+  const cpu = costs.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
+  const top = (key: "cpuSeconds" | "seconds") =>
+    costs
+      .filter((cost) => cost[key] >= 5)
+      .sort((a, b) => b[key] - a[key])
+      .slice(0, 5);
+  const column = (value: number) => value.toFixed(0).padStart(5);
+  return [
+    `${name.padEnd(5)} ${countsOf(rows)} in ${seconds.toFixed(0)} s, ${cpu.toFixed(0)} s of CPU`,
+    ...[...new Set([...top("cpuSeconds"), ...top("seconds")])].map(
+      (cost) => `  ${column(cost.seconds)} s ${column(cost.cpuSeconds)} s of CPU  ${relative(ROOT, cost.file)}`,
+    ),
+  ];
+}
+
+/**
+ * The kernel shares processors among sessions first, then within each. So a priority alone would do nothing here: the session gets one too. The
+ * session does not end with this process by itself.
+ */
+function yieldProcessors({ pid }: ChildProcess): void {
+  if (pid === undefined) return;
+  setPriority(pid, BACKGROUND_NICE);
+  const session = `/proc/${pid}/autogroup`;
+  if (existsSync(session)) writeFileSync(session, `${BACKGROUND_NICE}`);
+  process.once("exit", () => {
+    try {
+      process.kill(-pid);
+    } catch {
+      // It has ended.
+    }
+  });
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
+}
+
+function emptyFile(name: string): string {
+  mkdirSync(RESULTS, { recursive: true });
+  const file = join(RESULTS, name);
+  rmSync(file, { force: true });
+  return file;
+}
+
+function readLines<T>(file: string): T[] {
+  const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n") : [];
+  return lines.filter(Boolean).map((line) => JSON.parse(line) as T);
+}

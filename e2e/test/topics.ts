@@ -1,0 +1,84 @@
+/**
+ * The tests that are too long for `make test`, by topic: `make test-long TOPIC=name`. A topic must end within 25 minutes on two cores; split one
+ * that does not. Topics run with `QUORATE_LONG=1`.
+ */
+export interface Topic {
+  readonly about: string;
+  /** Files that `make test` leaves out. */
+  readonly only?: readonly string[];
+  /** Files that `make test` runs too, in a shorter form or on another storage. */
+  readonly also?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+/** The one lab of `make test`. */
+export const STORY = "e2e/scenarios/failover.lab.test.ts";
+
+const labs = (...names: string[]): string[] => names.map((name) => `e2e/scenarios/${name}.lab.test.ts`);
+const replication = (...names: string[]): string[] => names.map((name) => `agent/replication/${name}.host.test.ts`);
+
+/** ZFS in the kernel runs in emulated machines, so each of its two volume formats takes several topics. */
+function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
+  const on = `on ZFS in the kernel, with ${storage === "zfs" ? "files" : "zvols"}`;
+  const env = { QUORATE_STORAGE: storage };
+  return {
+    [`${storage}-runs`]: { about: `replication runs ${on}`, also: replication("run", "removal", "guest-mark"), env },
+    [`${storage}-cases`]: { about: `corner cases of replication ${on}`, also: replication("cases"), env },
+    [`${storage}-copies`]: { about: `copies on several nodes ${on}`, also: replication("copies"), env },
+    [`${storage}-killed`]: { about: `killed transfers ${on}`, also: replication("killed"), env },
+    [`${storage}-driver`]: {
+      about: `the storage contract, resume, bookmarks and encryption ${on}`,
+      only: replication("kernel-zfs"),
+      also: ["agent/storage/zfs/zfs-conformance.host.test.ts"],
+      env,
+    },
+  };
+}
+
+const ON_EACH_STORAGE = replication("run", "cases", "copies", "killed", "removal", "guest-mark");
+
+export const TOPICS: Readonly<Record<string, Topic>> = {
+  model: { about: "the large searches of the fencing model", also: ["e2e/test/fencing.model.test.ts"] },
+  simulator: {
+    about: "large clusters, whole hours and random faults in virtual time",
+    also: ["simulator/scenarios.test.ts"],
+  },
+  conformance: { about: "all conformance scenarios", also: ["simulator/conformance.test.ts"] },
+  api: { about: "long outages of a real API server", only: ["controllers/ha/api-flaps.api.test.ts"] },
+  corosync: {
+    about: "real corosync: random configurations and changes of members",
+    also: ["corosync/conf/corosync-conf.host.test.ts"],
+  },
+  replication: {
+    about: "replication on ZFS in user space, and new random histories",
+    also: ["agent/replication/history.test.ts", ...ON_EACH_STORAGE],
+  },
+  btrfs: { about: "replication on btrfs", also: ON_EACH_STORAGE, env: { QUORATE_STORAGE: "btrfs" } },
+  ...kernelZfs("zfs"),
+  ...kernelZfs("zvol"),
+  "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
+  watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
+  lab: { about: "the lab's own faults, and an agent outside Kubernetes", only: labs("lab", "systemd-host") },
+  engine: { about: "restarts, maintenance, shutdown policies and forced moves", only: labs("engine", "forced-move") },
+  outages: { about: "outages of the API server, agents, keepers and hosts", only: labs("outages") },
+  isolation: { about: "hosts without the cluster's network, and fence devices", only: labs("isolation", "last-words") },
+  restore: { about: "objects that are deleted or restored under running guests", only: labs("three-guests") },
+  "cold-start": { about: "hosts that boot, and the import of a cluster", only: labs("cold-start", "import") },
+  "two-hosts": { about: "two hosts with a QDevice", only: labs("two-hosts") },
+  "grow-and-shrink": { about: "from three hosts to nine and back", only: labs("grow-and-shrink") },
+  procedures: { about: "changes of members while the controllers are killed", only: labs("procedures") },
+  "there-and-back": { about: "ten failovers, with every record accounted for", only: labs("there-and-back") },
+  "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
+  endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
+  pages: { about: "the commands of the manual, typed on a lab", only: labs("pages") },
+};
+
+export function filesOf({ only = [], also = [] }: Topic): string[] {
+  return [...only, ...also];
+}
+
+/** The topics of that name, or of that group: `zfs` is all that begin with `zfs-`. */
+export function topicsNamed(word: string): string[] {
+  if (Object.hasOwn(TOPICS, word)) return [word];
+  return Object.keys(TOPICS).filter((name) => word === "all" || name.startsWith(`${word}-`));
+}
