@@ -24,6 +24,12 @@ const PACKAGES = [
   "zfs-fuse",
   "qemu-system-x86",
   "qemu-utils",
+  "ovmf",
+  "swtpm",
+  "xorriso",
+  "mtools",
+  "dosfstools",
+  "curl",
   "socat",
   "openssh-client",
   "fence-agents",
@@ -56,9 +62,8 @@ export async function ensureHostPackages(
   await withLock(`${cacheFolder()}/packages.lock`, onWait, async () => {
     const missing = await missingPackages(packages);
     if (missing.length === 0) return;
-    progress(`installing ${missing.join(" ")}, once`);
-    await withoutStartingServices(() => install(missing, progress));
-    progress(`installed ${missing.length} packages`);
+    progress(`installing Debian packages, once: ${missing.join(" ")}`);
+    await withoutStartingServices(() => install(missing));
   });
 }
 
@@ -77,14 +82,11 @@ export async function missingPackages(packages: readonly string[] = PACKAGES): P
   return packages.filter((name) => !installed.has(name));
 }
 
-async function install(packages: readonly string[], progress: Progress): Promise<void> {
+async function install(packages: readonly string[]): Promise<void> {
   const env = { DEBIAN_FRONTEND: "noninteractive" };
   const command = ["apt-get", "install", "--yes", "--quiet", "--no-install-recommends", ...packages];
-  const onLine = (line: string) => {
-    if (/^(Setting up|Need to get)/.test(line)) progress(`  ${line}`);
-  };
-  const options = { env, timeoutMs: INSTALL_TIMEOUT_MS, onLine };
-  await run(["apt-get", "update", "--quiet"], { env, timeoutMs: INSTALL_TIMEOUT_MS });
+  const options = { env, timeoutMs: INSTALL_TIMEOUT_MS };
+  await run(["apt-get", "update", "--quiet"], options);
   await run(command, options);
 }
 
