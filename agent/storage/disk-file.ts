@@ -34,6 +34,24 @@ export async function ensureDiskFile(
   return disk;
 }
 
+/** See `StorageDriver.grow`. */
+export async function growDiskFile(host: Host, disk: string, sizeBytes: number): Promise<boolean> {
+  requireSize(disk, sizeBytes);
+  const bytes = await fileSize(host, disk);
+  if (bytes === undefined) throw new QuorateError("DataMissing", `${disk} cannot grow: it is not on this host`);
+  if (bytes >= sizeBytes) return false;
+  // ">" means "at least", so a concurrent call with a larger size is not undone.
+  await host.run("truncate", ["--no-create", "-s", `>${sizeBytes}`, "--", disk], { timeoutMs: TIMEOUT_MS });
+  await host.run("sync", ["--", disk], { timeoutMs: COPY_TIMEOUT_MS });
+  return true;
+}
+
+/** @throws QuorateError InvalidSize */
+export function requireSize(disk: string, sizeBytes: number): void {
+  if (Number.isSafeInteger(sizeBytes) && sizeBytes >= 512 && sizeBytes % 512 === 0) return;
+  throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
+}
+
 /** Checks what a new disk is made from. @throws QuorateError InvalidSize, ImageMissing, ImageTooLarge */
 export async function requireFit(
   host: Host,
@@ -41,9 +59,7 @@ export async function requireFit(
   sizeBytes: number,
   image: string | undefined,
 ): Promise<void> {
-  if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 512 || sizeBytes % 512 !== 0) {
-    throw new QuorateError("InvalidSize", `${disk}: a disk of ${sizeBytes} bytes is not a positive multiple of 512`);
-  }
+  requireSize(disk, sizeBytes);
   if (image === undefined) return;
   const imageBytes = await fileSize(host, image);
   if (imageBytes === undefined) {
@@ -75,27 +91,16 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   await run("sync", "--", dirname(disk));
 }
 
-/** Bytes of a regular file (its apparent size), or nothing when there is no such file. Other failures are thrown. */
+/** Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are thrown. */
 export async function fileSize(host: Host, path: string): Promise<number | undefined> {
-  // `find` tells "no such file" (empty answer on the parent) from "cannot look", which `test -e` does not.
-  const slash = path.lastIndexOf("/");
-  const parent = path.slice(0, slash) || "/";
-  const { stdout } = await host.run(
-    "find",
-    [
-      parent,
-      "-maxdepth",
-      "1",
-      "-name",
-      path.slice(slash + 1).replaceAll(/[\\*?[\]]/g, "\\$&"),
-      "-type",
-      "f",
-      "-printf",
-      "%s",
-    ],
-    { timeoutMs: TIMEOUT_MS },
-  );
-  return stdout.trim() === "" ? undefined : Number(stdout.trim());
+  const { stdout, stderr, exitCode } = await host.run("stat", ["-L", "-c", "%s %F", "--", path], {
+    timeoutMs: TIMEOUT_MS,
+    exitCodes: [0, 1],
+  });
+  if (exitCode !== 0 && !/No such file or directory|Not a directory/.test(stderr))
+    throw new QuorateError("FileNotReadable", `${path}: ${stderr.trim()}`);
+  const [, bytes] = /^(\d+) regular/.exec(stdout) ?? [];
+  return bytes === undefined ? undefined : Number(bytes);
 }
 
 /** Whether root on the host can write the file now: false on a read-only file system. */

@@ -50,6 +50,13 @@ export interface FoundVolume {
   readonly replicaOf?: JobId;
 }
 
+/** The disk of a volume that a guest may use. */
+export interface ActiveVolume {
+  readonly path: string;
+  /** Whether to open it with O_DIRECT. */
+  readonly direct: boolean;
+}
+
 export interface StorageDriver {
   readonly name: string;
   readonly type: string;
@@ -77,7 +84,14 @@ export interface StorageDriver {
    * `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets the uid of the Guest object.
    * Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
    */
-  activate(id: VolumeId, guest?: string): Promise<{ path: string }>;
+  activate(id: VolumeId, guest?: string): Promise<ActiveVolume>;
+
+  /**
+   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one.
+   * Errors: `DataMissing`, `VolumeIsReplica`, `InvalidSize`.
+   * @returns whether it grew
+   */
+  grow(id: VolumeId, sizeBytes: number): Promise<boolean>;
 
   /** Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing. */
   deactivate(id: VolumeId): Promise<void>;

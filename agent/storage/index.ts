@@ -1,6 +1,6 @@
 /** Storages of the cluster on this host, and their volumes. A driver is a folder here, and one line in registry.ts. */
 
-export type { Ability, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
+export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { Guarantee, isNeeded, neededBy, type Others } from "./guarantee.ts";
 export type { KeptBranch, KeptBranches } from "./kept-branches.ts";
 export {

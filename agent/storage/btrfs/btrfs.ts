@@ -1,7 +1,7 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { DISK_FILE, ensureDiskFile, isWritable } from "../disk-file.ts";
-import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable } from "../disk-file.ts";
+import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
@@ -51,7 +51,7 @@ export class BtrfsStorage implements StorageDriver {
     requireOwner(volume, await volume.read(), guest);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<{ path: string }> {
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
     await volume.change(async (record) => {
@@ -66,8 +66,20 @@ export class BtrfsStorage implements StorageDriver {
     const path = `${volume.live}/${DISK_FILE}`;
     if (!(await host.folders.isThere(path)))
       throw new QuorateError("DataMissing", `${volume.path} is there, but not ${path}`);
-    if (await isWritable(host, path)) return { path };
+    // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
+    if (await isWritable(host, path)) return { path, direct: false };
     throw new QuorateError("NotWritable", `${path} cannot be written; btrfs turns read-only after an error, see dmesg`);
+  }
+
+  async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
+    const volume = this.#volume(id);
+    const { replicaOf } = await volume.require();
+    if (replicaOf !== undefined)
+      throw new QuorateError(
+        "VolumeIsReplica",
+        `${volume.path} is a copy of job ${replicaOf}; it grows with its source`,
+      );
+    return growDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, sizeBytes);
   }
 
   /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */

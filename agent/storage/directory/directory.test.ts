@@ -41,7 +41,7 @@ test("a volume is made once, sparse, of its size, and never again over its data"
   writeFileSync(path, "precious");
   await storage.ensureVolume(root, { sizeBytes: 8 * MIB, guest: "u1" });
   assert.equal(readFileSync(path, "utf8"), "precious");
-  assert.deepEqual(await storage.activate(root, "u1"), { path });
+  assert.equal((await storage.activate(root, "u1")).path, path);
 });
 
 test("a disk that a deleted guest left is not the disk of a new one with its vmid, until somebody says so", async () => {
@@ -54,7 +54,7 @@ test("a disk that a deleted guest left is not the disk of a new one with its vmi
   writeFileSync(`${folder}/vm-102-root/guest.uid`, "u2\n");
   await storage.requireGuest(id, "u2");
   assert.deepEqual(await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u2" }), { path });
-  assert.deepEqual(await storage.activate(id, "u2"), { path });
+  assert.equal((await storage.activate(id, "u2")).path, path);
 });
 
 test("a disk of an earlier version goes on with the guest that has data, which it says then, and with no new one", async () => {

@@ -1,9 +1,10 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { DISK_FILE, ensureDiskFile, fileSize, isWritable } from "../disk-file.ts";
-import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
+import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
+import { suitsDirectIo } from "./direct-io.ts";
 
 const TIMEOUT_MS = 30_000;
 /** In a volume's directory: the uid of the Guest object whose volume it is. */
@@ -46,7 +47,7 @@ export class DirectoryStorage implements StorageDriver {
     await this.#requireGuest(id, guest);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<{ path: string }> {
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
     const path = `${this.#directory(id)}/${DISK_FILE}`;
     await this.#requireRoot();
     if (!(await this.#exists(id))) {
@@ -59,7 +60,12 @@ export class DirectoryStorage implements StorageDriver {
       throw new QuorateError("NotWritable", `${path} cannot be written; is its file system mounted read-only?`);
     }
     if ((await this.#requireGuest(id, guest)) === undefined) await this.#say(id, guest);
-    return { path };
+    return { path, direct: await suitsDirectIo(this.#host, path) };
+  }
+
+  async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
+    await this.#requireRoot();
+    return growDiskFile(this.#host, `${this.#directory(id)}/${DISK_FILE}`, sizeBytes);
   }
 
   async deactivate(): Promise<void> {}

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import type { Host } from "../../host/index.ts";
@@ -50,6 +51,11 @@ const sh = async (host: Host, line: string) => (await host.run("sh", ["-c", line
 const scribble = (host: Host, path: string, text: string) =>
   sh(host, `printf %s '${text}' | dd of='${path}' conv=notrunc,fsync status=none`);
 const read = (host: Host, path: string, bytes: number) => sh(host, `head -c ${bytes} '${path}'`);
+const sizeOf = async (host: Host, path: string) => Number(await sh(host, `wc -c <'${path}'`));
+/** Writes behind the first MiB, where only a disk that has grown has room. */
+const scribbleBehind = (host: Host, path: string) =>
+  sh(host, `printf grown | dd of='${path}' bs=${MIB} seek=1 conv=notrunc,fsync status=none`);
+const readBehind = (host: Host, path: string) => sh(host, `tail -c +${MIB + 1} '${path}' | head -c 5`);
 const volumeOf = (vmid: number): GuestVolume & { guest: string } => ({
   vmid,
   volume: "root",
@@ -65,11 +71,32 @@ function volumes(on: () => StoragesUnderTest): void {
     assert.equal((await sh(host, `wc -c <'${path}'`)).trim(), String(MIB));
     await scribble(host, path, "precious");
     assert.deepEqual(await here.ensureVolume(root, { sizeBytes: 2 * MIB, guest: root.guest }), { path });
-    assert.deepEqual(await here.activate(root, root.guest), { path });
+    const active = await here.activate(root, root.guest);
+    assert.equal(active.path, path);
+    if (here.type !== "Directory") assert.equal(active.direct, path.startsWith("/dev/"), "O_DIRECT only on devices");
     assert.equal(await read(host, path, 8), "precious");
     await assert.rejects(here.ensureVolume(root, { sizeBytes: MIB, guest: "u9" }), { reason: "OtherGuest" });
     await assert.rejects(here.activate(root, "u9"), { reason: "OtherGuest" });
     await assert.rejects(here.requireGuest(root, "u9"), { reason: "OtherGuest" });
+  });
+
+  it("grows a disk that is open, keeps its data, and never shrinks it", async () => {
+    const { here, host } = on();
+    const { root, path } = await made(on(), 104);
+    const user = host.spawn("sh", ["-c", `exec 3<>'${path}'; echo; read _; wc -c <&3`], { stdio: "pipe" });
+    const output = user.stdout ?? assert.fail();
+    await once(output, "readable");
+    try {
+      const grew = [];
+      for (const mib of [1, 3, 3, 2]) grew.push(await here.grow(root, mib * MIB));
+      assert.deepEqual(grew, [false, true, false, false]);
+    } finally {
+      user.stdin?.end("\n");
+    }
+    assert.equal(Number(await buffer(output)), 3 * MIB);
+    assert.equal(await read(host, path, 5), "first");
+    await assert.rejects(here.grow(root, 4 * MIB + 1), { reason: "InvalidSize" });
+    await assert.rejects(here.grow(volumeOf(105), MIB), { reason: "DataMissing" });
   });
 
   it("tells what it has, and gives a volume only from one that it names", async () => {
@@ -172,6 +199,26 @@ function copies(on: () => StoragesUnderTest): void {
     const [own] = await there.inspect([root]);
     assert.deepEqual([own?.replicaOf, own?.tookOverAt], [undefined, target.at(-1)?.order]);
     assert.ok(own?.versions.every(({ newestOn = [] }) => newestOn.includes(ANY_NODE)));
+  });
+
+  it("carries the growth of a disk to its copy with the next difference", async () => {
+    const { here, there, host } = on();
+    const { root, path } = await made(on(), 114);
+    const first = await snapshot(here, root, 1);
+    await carry(on(), root, { to: first });
+    await assert.rejects(there.grow(root, 2 * MIB), { reason: "VolumeIsReplica" });
+    await here.grow(root, 2 * MIB);
+    await scribbleBehind(host, path);
+    const second = await snapshot(here, root, 2);
+    await carry(on(), root, { from: first, to: second });
+    // Growth alone, without a write, is a difference too.
+    await here.grow(root, 3 * MIB);
+    await carry(on(), root, { from: second, to: await snapshot(here, root, 3) });
+    const taken = (await there.activate(root, root.guest)).path;
+    assert.deepEqual(
+      [await sizeOf(host, taken), await read(host, taken, 5), await readBehind(host, taken)],
+      [3 * MIB, "first", "grown"],
+    );
   });
 
   it("receives nothing over a volume, no difference onto nothing, and no other stream than the one that was asked for", async () => {
@@ -313,6 +360,20 @@ function branches(on: () => StoragesUnderTest): void {
     await scribble(host, path, "other");
     await carry(back, root, { from, to: await snapshot(there, root, 2) });
     assert.deepEqual([cause, await read(host, open.path, 5)], ["Inspected", "first"]);
+  });
+
+  it("replaces a disk by a larger one and by a smaller one, of which no old data remain", async () => {
+    const { here, host } = on();
+    const [{ root }, large, small] = [await made(on(), 135), await made(on(), 136), await made(on(), 137)];
+    await here.grow(large.root, 2 * MIB);
+    await scribbleBehind(host, large.path);
+    await kept().replace(root, large.path, KEPT_AT);
+    const { path } = await here.activate(root, root.guest);
+    assert.deepEqual([await sizeOf(host, path), await readBehind(host, path)], [2 * MIB, "grown"]);
+    await kept().replace(root, small.path, KEPT_AT + 1000);
+    await here.activate(root, root.guest);
+    await here.grow(root, 2 * MIB);
+    assert.deepEqual([await read(host, path, 5), await readBehind(host, path)], ["first", "\0".repeat(5)]);
   });
 
   it("keeps a disk that is about to be replaced, and destroys no volume", async () => {

@@ -212,8 +212,13 @@ export class ZfsCli {
   /** Used and free bytes of the pool that the dataset is in. */
   async poolBytes(dataset: string): Promise<number> {
     const [pool = ""] = dataset.split("/");
-    const { stdout } = await this.#run(["get", "-H", "-p", "-o", "value", "used,available", pool], QUERY_TIMEOUT_MS);
-    return stdout.split("\n").reduce((sum, line) => sum + Number(line), 0);
+    return (await this.numbers(pool, "used", "available")).reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** The values of numeric properties, in their order. */
+  async numbers(dataset: string, ...names: string[]): Promise<number[]> {
+    const { stdout } = await this.#run(["get", "-H", "-p", "-o", "value", names.join(","), dataset], QUERY_TIMEOUT_MS);
+    return stdout.trim().split("\n").map(Number);
   }
 
   async #detect(): Promise<ZfsFeatures> {

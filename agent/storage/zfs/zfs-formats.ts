@@ -2,7 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
+import { Turns } from "../../turns.ts";
+import { COPY_TIMEOUT_MS, DISK_FILE, growDiskFile, requireSize } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 export interface ZfsFormat {
@@ -13,11 +14,13 @@ export interface ZfsFormat {
   readonly inUse: Settings;
   /** Makes the disk appear on the host. @returns its path */
   open(dataset: string, own: Properties, access: "ReadOnly" | "Writable"): Promise<string>;
+  /** See `StorageDriver.grow`. */
+  grow(dataset: string, own: Properties, sizeBytes: number): Promise<boolean>;
   /** Takes it away again, and leaves it read-only. */
   close(dataset: string, own: Properties): Promise<void>;
 }
 
-export function fileFormat(zfs: ZfsCli): ZfsFormat {
+export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
   const atRest = { canmount: "noauto", readonly: "on" };
   const inUse = { canmount: "on", readonly: "off" };
   return {
@@ -37,6 +40,7 @@ export function fileFormat(zfs: ZfsCli): ZfsFormat {
         await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", "ro"] : []), dataset);
       return `${mountpoint}/${DISK_FILE}`;
     },
+    grow: (_dataset, own, sizeBytes) => growDiskFile(host, `${own.get("mountpoint")?.value}/${DISK_FILE}`, sizeBytes),
     async close(dataset, own) {
       if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
       await zfs.set(dataset, own, atRest);
@@ -56,8 +60,28 @@ export function blockFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       await zfs.set(dataset, own, access === "Writable" ? inUse : { volmode: inUse.volmode });
       return deviceOf(host, dataset);
     },
+    // One at a time: `zfs set volsize` also shrinks, so the size must not change between the check and the command.
+    grow: (dataset, _own, sizeBytes) => growing.run(dataset, () => growZvol(zfs, dataset, sizeBytes)),
     close: (dataset, own) => zfs.set(dataset, own, atRest),
   };
+}
+
+const growing = new Turns();
+
+async function growZvol(zfs: ZfsCli, dataset: string, sizeBytes: number): Promise<boolean> {
+  requireSize(dataset, sizeBytes);
+  const [bytes = Number.NaN, block = Number.NaN] = await zfs.numbers(dataset, "volsize", "volblocksize");
+  if (!(bytes < sizeBytes)) return false;
+  await zfs.change("set", `volsize=${Math.ceil(sizeBytes / block) * block}`, dataset);
+  return true;
+}
+
+/** As `fillZvol`, from another device. That may be the larger one: a disk can grow on one branch alone. */
+export async function copyZvol(zfs: ZfsCli, host: Host, dataset: string, source: string): Promise<void> {
+  const { stdout } = await host.run("blockdev", ["--getsize64", source], { timeoutMs: 30_000 });
+  await deviceOf(host, dataset);
+  await growZvol(zfs, dataset, Number(stdout));
+  await fillZvol(host, dataset, source);
 }
 
 /** Gives a zvol the content at the path `source`, and stores no zeros for that. */

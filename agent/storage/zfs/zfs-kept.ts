@@ -21,7 +21,7 @@ import {
   TOOK_OVER_PROPERTY,
   type ZfsCli,
 } from "./zfs-cli.ts";
-import { fillZvol } from "./zfs-formats.ts";
+import { copyZvol } from "./zfs-formats.ts";
 import { datasetOf, keptOf, STAGING } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
@@ -83,7 +83,7 @@ export class ZfsKept implements KeptBranches {
     const staged = await staging.prepare(id);
     const history = tookOverAt === undefined ? {} : { [TOOK_OVER_PROPERTY]: String(tookOverAt) };
     await this.#zfs.change("clone", ...asOptions({ ...format.inUse, ...ofGuest(guest), ...history }), snapshot, staged);
-    await fillZvol(host, staged, source).catch(async (error: unknown) => {
+    await copyZvol(this.#zfs, host, staged, source).catch(async (error: unknown) => {
       await staging.discard(id);
       throw error;
     });

@@ -219,7 +219,7 @@ test("a copy that has a mountpoint of its own, or datasets below it, is not take
 test("where a guest's own disk is mounted is the administrator's to say, and no stream's", async () => {
   using host = openZfs()
     .on(["zfs", "get"], get([mountpoint("/srv/web1", "local")]))
-    .on(["find"], "");
+    .on(["stat"], { exitCode: 1, stderr: "stat: cannot statx '/srv/web1/disk.raw': No such file or directory" });
   const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
   await assert.rejects(storage.activate(root), { reason: "DataMissing", message: /holds no disk.raw/ });
   host.on(["zfs", "get"], get([mountpoint("/etc", "received")]));

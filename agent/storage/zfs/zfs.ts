@@ -3,7 +3,7 @@ import type { ClusterStorage } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
-import type { FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import type { KeptBranches } from "../kept-branches.ts";
@@ -67,7 +67,7 @@ export class ZfsStorage implements StorageDriver {
     const holds = new ZfsHolds(zfs);
     this.#parts = {
       ...{ host, zfs, dataset, holds, volumes: this },
-      format: volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs),
+      format: volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs, host),
       keys: new ZfsKeys(zfs, keyFile === undefined ? undefined : checkedPath(config.name, keyFile)),
       staging: new ZfsStaging(zfs, holds, dataset),
     };
@@ -138,7 +138,7 @@ export class ZfsStorage implements StorageDriver {
     if (properties !== undefined) requireOwner(dataset, properties, guest);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<{ path: string }> {
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
     const dataset = this.#of(id);
     const known = await this.#zfs.properties([dataset]);
     const properties = known.get(dataset);
@@ -179,7 +179,20 @@ export class ZfsStorage implements StorageDriver {
         `${path} cannot be written; look at \`zpool status\` and \`zfs get readonly ${dataset}\``,
       );
     }
-    return { path };
+    // O_DIRECT on a file bypasses the ARC since OpenZFS 2.3. On a zvol it only avoids a second cache.
+    return { path, direct: this.#parts.format.type === "volume" };
+  }
+
+  async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
+    const dataset = this.#of(id);
+    const properties = await this.#zfs.own(dataset);
+    if (properties === undefined)
+      throw new QuorateError("DataMissing", `${dataset} cannot grow: it is not on this host`);
+    const job = replicaOf(properties);
+    if (job !== undefined)
+      throw new QuorateError("VolumeIsReplica", `${dataset} is a copy of job ${job}; it grows with its source`);
+    requireType(dataset, properties, this.#parts.format.type);
+    return this.#parts.format.grow(dataset, properties, sizeBytes);
   }
 
   async deactivate(id: VolumeId): Promise<void> {

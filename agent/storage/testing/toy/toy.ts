@@ -1,10 +1,17 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
-import { ensureDiskFile } from "../../disk-file.ts";
+import { ensureDiskFile, growDiskFile } from "../../disk-file.ts";
 import { marksOfTakeOver } from "../../guarantee.ts";
 import { otherGuest, requireGuest } from "../../guest-mark.ts";
-import type { FoundVolume, ReplicationStorage, StorageDriver, VolumeId, VolumeState } from "../../index.ts";
+import type {
+  ActiveVolume,
+  FoundVolume,
+  ReplicationStorage,
+  StorageDriver,
+  VolumeId,
+  VolumeState,
+} from "../../index.ts";
 import { volumeOf } from "../../names.ts";
 import { type About, mark, ToyFolder, versionsOf } from "./toy-folder.ts";
 import { ToyReplication } from "./toy-replication.ts";
@@ -42,7 +49,7 @@ export class ToyStorage implements StorageDriver {
     requireGuest(folder.path, folder.about()?.guest, guest, `edit ${folder.path}/about.json`);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<{ path: string }> {
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
     this.#requireStorage();
     await this.requireGuest(id, guest);
     const folder = new ToyFolder(this.#path, id);
@@ -56,7 +63,13 @@ export class ToyStorage implements StorageDriver {
     if (about === undefined || !existsSync(folder.disk))
       throw new QuorateError("DataMissing", `there is no disk in ${folder.path}`);
     folder.say({ ...about, replicaOf: undefined, guest: about.guest ?? guest });
-    return { path: folder.disk };
+    return { path: folder.disk, direct: false };
+  }
+
+  async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
+    const folder = new ToyFolder(this.#path, id);
+    if (folder.about()?.replicaOf !== undefined) throw new QuorateError("VolumeIsReplica", `${folder.path} is a copy`);
+    return growDiskFile(this.#host, folder.disk, sizeBytes);
   }
 
   async deactivate(): Promise<void> {}
