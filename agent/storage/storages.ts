@@ -1,4 +1,4 @@
-import { type Cluster, type Guest, hadDisks, newVolumes } from "../../crds/index.ts";
+import { type Cluster, type Guest, hadDisks, newVolumes, volumesOf } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
 import type { StorageDriver, VolumeState } from "./driver.ts";
@@ -32,11 +32,11 @@ export class Storages {
 
   /** The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. */
   localVolumes(guest: Guest): GuestVolume[] {
-    const { metadata, spec, status } = guest;
+    const { metadata, status } = guest;
     const vmid = status?.vmid;
     if (vmid === undefined) return [];
     const fresh = hadDisks(guest) ? newVolumes(guest) : new Set();
-    return (spec.volumes ?? [])
+    return volumesOf(guest)
       .filter(({ name, storageName }) => !fresh.has(name) && this.of(storageName)?.shared !== true)
       .map(({ name, storageName: storage }) => ({
         vmid,
