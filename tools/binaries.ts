@@ -5,13 +5,37 @@ import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { QuorateError } from "../lib/errors.ts";
 import { cacheFolder } from "./cache.ts";
-import { TOOLS, type Tool, type ToolName } from "./catalogue.ts";
+import { KUBERNETES_VERSION, TOOLS, type Tool, type ToolName } from "./catalogue.ts";
+import { BUNDLES, CONDA_CLIENTS, fetchBundle } from "./conda-forge.ts";
 import { withLock } from "./lock.ts";
 
 export type Progress = (line: string) => void;
 
 /** A build of everything takes nine minutes on two cores; one program alone never this long. */
 const BUILD_TIMEOUT_MS = 30 * 60_000;
+
+/** Filled by `preferCondaForge`. */
+const fromCondaForge = new Map<ToolName, string>();
+
+/**
+ * Takes from conda-forge what it has of the programs that would have to be built, if micromamba, mamba or conda is on the PATH. This process
+ * then finds them first. For people who wait for a lab; tests do not call it.
+ */
+export async function preferCondaForge(names: readonly ToolName[], progress: Progress): Promise<void> {
+  const client = CONDA_CLIENTS.map((name) => inPath(name)).find((path) => path !== undefined);
+  for (const bundle of BUNDLES) {
+    if (!names.some((name) => bundle.programs.includes(name) && findBinary(name) === undefined)) continue;
+    const folder = await fetchBundle(bundle, client, progress);
+    if (folder !== undefined) for (const name of bundle.programs) fromCondaForge.set(name, join(folder, name));
+  }
+}
+
+/** The minor version of a program of Kubernetes: 36 for v1.36.3. */
+export async function kubernetesMinor(name: ToolName, path: string): Promise<number> {
+  const version =
+    path === cachedPath(name) ? KUBERNETES_VERSION : (await promisify(execFile)(path, ["--version"])).stdout;
+  return Number(/v1\.(\d+)/.exec(version)?.[1]);
+}
 
 /**
  * Paths of programs, each from the first place that has it: `$KUBEBUILDER_ASSETS`, the cache, or built into the cache
@@ -33,8 +57,8 @@ export async function ensureBinaries<N extends ToolName>(
 /** The path of a program that is there already, or undefined: then `ensureBinaries` would build it. */
 export function findBinary(name: ToolName): string | undefined {
   const assets = process.env.KUBEBUILDER_ASSETS;
-  const candidates = assets ? [join(assets, name), cachedPath(name)] : [cachedPath(name)];
-  return candidates.find(isExecutable);
+  const candidates = [fromCondaForge.get(name), assets && join(assets, name), cachedPath(name)];
+  return candidates.find((path) => path && isExecutable(path));
 }
 
 /** Why these programs are neither there nor can be built here, or undefined when they can be had. */
@@ -64,16 +88,8 @@ async function buildOnce(name: ToolName, progress: Progress, position: string): 
   const onWait = (holder: number) => progress(`${name}: process ${holder} is building; waiting for it`);
   await withLock(join(cacheFolder("tools"), "build.lock"), onWait, async () => {
     if (isExecutable(target)) return;
-    progress(`building ${name}${position} from ${TOOLS[name].package}, once`);
-    const started = Date.now();
-    const seconds = () => Math.round((Date.now() - started) / 1000);
-    const heartbeat = setInterval(() => progress(`building ${name}: ${seconds()} s so far`), 20_000);
-    try {
-      await build(name, target);
-    } finally {
-      clearInterval(heartbeat);
-    }
-    progress(`built ${name} in ${seconds()} s`);
+    progress(`building ${name}${position} from ${TOOLS[name].package}, once; it can take minutes`);
+    await build(name, target);
   });
 }
 
@@ -124,8 +140,12 @@ function moduleFolder(tool: Tool): string {
 }
 
 function goToolchain(): string | undefined {
+  return inPath("go", ["/usr/local/go/bin"]);
+}
+
+function inPath(program: string, moreFolders: readonly string[] = []): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => folder !== "");
-  return [...folders, "/usr/local/go/bin"].map((folder) => join(folder, "go")).find(isExecutable);
+  return [...folders, ...moreFolders].map((folder) => join(folder, program)).find(isExecutable);
 }
 
 function isExecutable(path: string): boolean {

@@ -11,7 +11,7 @@ export interface Tool {
   linkerSettings?: Record<string, string>;
 }
 
-const KUBERNETES_VERSION = "v1.36.3";
+export const KUBERNETES_VERSION = "v1.36.3";
 
 function kubernetes(name: string): Tool {
   const version = "k8s.io/component-base/version";

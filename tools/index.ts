@@ -1,4 +1,4 @@
-export { ensureBinaries, type Progress, whyNotAvailable } from "./binaries.ts";
+export { ensureBinaries, kubernetesMinor, type Progress, preferCondaForge, whyNotAvailable } from "./binaries.ts";
 export { cacheFolder } from "./cache.ts";
 export { CNI_PLUGINS, isToolName, TOOL_NAMES, type ToolName } from "./catalogue.ts";
 export { withLock } from "./lock.ts";

@@ -160,8 +160,9 @@ export class LocalControlPlane implements ControlPlane {
 
   /** Starts one server and records it. */
   startServer(server: ServerName): void {
-    const { folder, network, binaries, owner, audit } = this.#record;
+    const { folder, network, binaries, owner, audit, apiServerFlags = [] } = this.#record;
     const args = serverArguments(server, folder, network, audit);
+    if (server === "kube-apiserver") args.push(...apiServerFlags);
     const command = [...network.commandPrefix, binaries[server] ?? server, ...args];
     const started = startServer(server, command, layout(folder).log(server), { detached: owner === undefined });
     const servers = { ...(readRecord(this.name) ?? this.#record).servers, [server]: started };

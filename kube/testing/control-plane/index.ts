@@ -1,7 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { QuorateError } from "../../../lib/errors.ts";
-import { ensureBinaries, identifyProcess, type Progress, whyNotAvailable } from "../../../tools/index.ts";
+import {
+  ensureBinaries,
+  identifyProcess,
+  kubernetesMinor,
+  type Progress,
+  whyNotAvailable,
+} from "../../../tools/index.ts";
 import { type ControlPlane, LocalControlPlane } from "./control-plane.ts";
 import { useExistingCluster } from "./existing.ts";
 import { writeKubeconfig } from "./kubeconfig.ts";
@@ -16,7 +22,7 @@ import {
   removeControlPlane,
   writeRecord,
 } from "./record.ts";
-import { AUDIT_POLICY, layout, type Network, toolNames } from "./servers.ts";
+import { AUDIT_POLICY, flagsOfVersion, layout, type Network, toolNames } from "./servers.ts";
 
 export { type ControlPlane, LocalControlPlane } from "./control-plane.ts";
 export { createAuthority } from "./pki.ts";
@@ -95,6 +101,7 @@ async function startOnce(options: ControlPlaneOptions, binaries: Record<string, 
       url,
       network,
       audit: options.audit ?? false,
+      apiServerFlags: flagsOfVersion(await kubernetesMinor("kube-apiserver", binaries["kube-apiserver"] ?? "")),
       startedAt: new Date().toISOString(),
       ...(owner && { owner }),
       binaries,

@@ -17,6 +17,8 @@ export interface ControlPlaneRecord {
   network: Network;
   /** The API server writes an audit log. */
   audit: boolean;
+  /** Of the API server, beside the usual ones. */
+  apiServerFlags?: readonly string[];
   startedAt: string;
   /** The process that ends it; absent when it stays until `quorate controlplane down`. */
   owner?: ProcessIdentity;

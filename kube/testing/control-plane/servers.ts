@@ -105,6 +105,15 @@ export function serverArguments(server: ServerName, folder: string, network: Net
   }
 }
 
+/** MutatingAdmissionPolicy is beta, and off by default, in Kubernetes 1.34 and 1.35. */
+export function flagsOfVersion(minor: number): string[] {
+  if (minor !== 34 && minor !== 35) return [];
+  return flags({
+    "feature-gates": "MutatingAdmissionPolicy=true",
+    "runtime-config": "admissionregistration.k8s.io/v1beta1=true",
+  });
+}
+
 export function isLoopback(address: string): boolean {
   return address === "::1" || address.startsWith("127.");
 }
