@@ -1,7 +1,9 @@
+import type { WebSocket } from "ws";
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { type Logger, processLog } from "../lib/log.ts";
 import { NotFoundError, UnreachableError } from "./api-errors.ts";
+import { SERVICES } from "./core-types.ts";
 import { type ClientCertificate, type Credentials, findCredentials, type KubeconfigOptions } from "./credentials.ts";
 import { pathOf, type Query, type Subresource } from "./request-path.ts";
 import {
@@ -54,7 +56,7 @@ export interface DeleteOptions extends CallOptions {
 }
 
 /** What a KubeClient does. Depend on this, or on a Pick of it, so that a test can pass a double. */
-export type KubeApi = Pick<KubeClient, keyof KubeClient>;
+export type KubeApi = Omit<KubeClient, "userName" | "webSocket">;
 
 const PAGE_SIZE = 500;
 
@@ -288,6 +290,31 @@ export class KubeClient {
       repeatable: true,
       ...this.#limits(options),
     });
+  }
+
+  /** The name by which the API server knows this client. */
+  async userName(options: CallOptions = {}): Promise<string> {
+    const review = await this.#json<{ status: { userInfo: { username: string } } }>({
+      doing: "ask for the own user name",
+      method: "POST",
+      path: "/apis/authentication.k8s.io/v1/selfsubjectreviews",
+      body: JSON.stringify({ apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" }),
+      repeatable: true,
+      ...this.#limits(options),
+    });
+    return review.status.userInfo.username;
+  }
+
+  /**
+   * A WebSocket to a pod of a Service, through the API server. It is paused, so that no message is lost before the caller listens.
+   * @param service its name is `NAME:PORT`
+   */
+  async webSocket(service: Required<ObjectKey>, path: string, options: CallOptions = {}): Promise<WebSocket> {
+    // Most processes never need it.
+    const { openWebSocket } = await import("./web-socket.ts");
+    const proxied = `${pathOf(SERVICES, service.namespace, service.name, {}, "proxy")}${path}`;
+    const doing = `connect to Service ${formatKey(service)}`;
+    return openWebSocket(await this.#credentials.target(), proxied, doing, this.#limits(options));
   }
 
   /**

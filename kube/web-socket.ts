@@ -1,0 +1,39 @@
+import type { IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
+import { WebSocket } from "ws";
+import { errorOfAnswer, UnreachableError } from "./api-errors.ts";
+import type { Target } from "./credentials.ts";
+import { parseOrText } from "./transport.ts";
+
+const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+
+/** See `KubeClient.webSocket`. */
+export function openWebSocket(
+  { base, agent, headers }: Target,
+  path: string,
+  doing: string,
+  { timeoutMs, signal }: { timeoutMs: number; signal?: AbortSignal },
+): Promise<WebSocket> {
+  signal?.throwIfAborted();
+  const url = `${base.origin}${base.pathname.replace(/\/$/, "")}${path}`;
+  const socket = new WebSocket(url, { agent, headers, perMessageDeflate: false, maxPayload: MAX_MESSAGE_BYTES });
+  const { promise, resolve, reject } = Promise.withResolvers<WebSocket>();
+  const broken = (cause: Error) =>
+    reject(new UnreachableError("ApiServerUnreachable", 0, `${doing}: ${cause.message}`, { cause }));
+  const timer = setTimeout(() => broken(new Error(`no answer in ${timeoutMs / 1000} s`)), timeoutMs);
+  const onAbort = () => reject(signal?.reason);
+  signal?.addEventListener("abort", onAbort);
+  socket.on("error", broken);
+  socket.once("unexpected-response", (_, answer: IncomingMessage) => {
+    text(answer).then((body) => reject(errorOfAnswer(answer.statusCode ?? 0, parseOrText(body), doing)), broken);
+  });
+  socket.once("open", () => {
+    socket.pause();
+    resolve(socket);
+  });
+  promise.catch(() => socket.terminate());
+  return promise.finally(() => {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", onAbort);
+  });
+}

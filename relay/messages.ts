@@ -1,0 +1,83 @@
+/**
+ * What is said in a tunnel. A message is a line of JSON, which may announce raw bytes that follow it. The agent speaks first: `{}` or an error.
+ *
+ * - Serial, VNC: raw bytes follow in both directions.
+ * - Log: the agent sends `{bytes}` and the log. With `follow`, it sends more of the same as the log grows.
+ * - Upload: the user sends `{bytes}` and the file. The agent answers `{}` when the image is stored, or an error at any time.
+ */
+import type { Readable, Writable } from "node:stream";
+import { type ErrorClass, QuorateError } from "../lib/errors.ts";
+
+const MAX_LINE_BYTES = 16 * 1024;
+/** So much of a log's end is looked for in a later state of it. */
+const OVERLAP_BYTES = 4096;
+
+interface Message {
+  readonly bytes?: number;
+  readonly error?: { readonly class: ErrorClass; readonly reason: string; readonly message: string };
+}
+
+export function sendMessage(tunnel: Writable, message: Message): void {
+  tunnel.write(`${JSON.stringify(message)}\n`);
+}
+
+export function sendError(tunnel: Writable, error: QuorateError): void {
+  sendMessage(tunnel, { error: { class: error.class, reason: error.reason, message: error.message.slice(0, 2000) } });
+}
+
+/** @returns how many bytes follow. @throws QuorateError the error that the message tells, ConnectionLost, ProtocolError */
+export async function readMessage(tunnel: Readable): Promise<number> {
+  let line = Buffer.alloc(0);
+  while (!line.includes("\n") && line.length < MAX_LINE_BYTES) line = Buffer.concat([line, await readSome(tunnel, 1)]);
+  const { bytes = 0, error } = parsed(line);
+  if (error !== undefined) throw new QuorateError(error, String(error.message));
+  if (!Number.isSafeInteger(bytes) || bytes < 0) throw unreadable();
+  return bytes;
+}
+
+/** Exactly so many bytes. @throws QuorateError ConnectionLost */
+export async function* readBytes(tunnel: Readable, bytes: number): AsyncGenerator<Buffer> {
+  for (let left = bytes; left > 0; ) {
+    const chunk = await readSome(tunnel, left);
+    left -= chunk.length;
+    yield chunk;
+  }
+}
+
+/** The part of a log that is new. The log may have lost its beginning meanwhile; one of another host is new as a whole. */
+export function newInLog(before: Buffer, log: Buffer): Buffer {
+  if (log.subarray(0, before.length).equals(before)) return log.subarray(before.length);
+  const end = before.subarray(-OVERLAP_BYTES);
+  const at = log.lastIndexOf(end, before.length - end.length);
+  return at < 0 ? log : log.subarray(at + end.length);
+}
+
+async function readSome(tunnel: Readable, atMost: number): Promise<Buffer> {
+  for (;;) {
+    const chunk: Buffer | null = tunnel.read(Math.min(atMost, tunnel.readableLength || 1));
+    if (chunk !== null) return chunk;
+    if (!tunnel.readable) throw new QuorateError("ConnectionLost", "the connection through the relay was lost");
+    await new Promise<void>((resolve) => {
+      const wake = () => {
+        tunnel.off("readable", wake).off("end", wake).off("close", wake);
+        resolve();
+      };
+      tunnel.on("readable", wake).on("end", wake).on("close", wake);
+    });
+  }
+}
+
+function parsed(line: Buffer): Message {
+  try {
+    return { ...JSON.parse(line.toString()) };
+  } catch {
+    throw unreadable();
+  }
+}
+
+function unreadable(): QuorateError {
+  return new QuorateError(
+    "ProtocolError",
+    "the other end sent no valid message; use the plugin of the agents' release",
+  );
+}

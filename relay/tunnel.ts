@@ -1,0 +1,118 @@
+/** The two ends of a tunnel through the relay: TLS 1.3 with a pre-shared key, inside a WebSocket through the API server. */
+import { once } from "node:events";
+import type { Duplex } from "node:stream";
+import { connect, createServer, type TLSSocket } from "node:tls";
+import type { WebSocket } from "ws";
+import type { KubeClient } from "../kube/index.ts";
+import { classify, QuorateError } from "../lib/errors.ts";
+import { keepAlive } from "./heartbeat.ts";
+import type { SessionSecret } from "./keys.ts";
+
+const SERVICE = "quorate-relay:relay";
+const DIAL_MS = 10_000;
+const DIAL_AGAIN_MS = 250;
+/** For the agent, this includes the wait for the user. */
+const HANDSHAKE_MS = 30_000;
+/** OpenSSL takes such keys only with SHA-256. Nobody is trusted by a certificate. */
+const TLS = { minVersion: "TLSv1.3" as const, ciphers: "TLS_AES_128_GCM_SHA256", ca: [] };
+
+export interface TunnelOptions {
+  readonly client: Pick<KubeClient, "webSocket">;
+  /** Where Quorate is installed. */
+  readonly relayNamespace: string;
+  readonly secret: SessionSecret;
+  /** Ends the tunnel, also once it is open. */
+  readonly signal: AbortSignal;
+}
+
+/** The agent's end. Resolves when it waits at the relay; `accepted` resolves when the user is there and has proven the key. */
+export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted: Promise<Duplex> }> {
+  const link = await linkOf(await dial("listen", options), options.signal);
+  const server = createServer({ ...TLS, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => options.secret.psk });
+  server.on("tlsClientError", (error) => server.emit("error", error));
+  const secured = once(server, "secureConnection").then(([socket]) => socket as TLSSocket);
+  server.emit("connection", link);
+  const accepted = handshake(link, secured);
+  accepted.catch(() => {});
+  return { accepted };
+}
+
+/** The user's end. The agent must wait at the relay already. */
+export async function connectByRelay(options: TunnelOptions): Promise<Duplex> {
+  const link = await linkOf(await dial("connect", options), options.signal);
+  const pskCallback = () => ({ psk: options.secret.psk, identity: "quorate" });
+  const socket = connect({ ...TLS, socket: link, pskCallback, checkServerIdentity: () => undefined });
+  return handshake(
+    link,
+    once(socket, "secureConnect").then(() => socket),
+  );
+}
+
+async function handshake(link: Duplex, secured: Promise<TLSSocket>): Promise<Duplex> {
+  const timer = setTimeout(() => link.destroy(new Error("timeout")), HANDSHAKE_MS);
+  const closed = once(link, "close").then(() => Promise.reject(new Error("closed")));
+  try {
+    const socket = await Promise.race([secured, closed]);
+    // Readers see an error as the end of the stream.
+    return socket.on("error", () => {});
+  } catch (cause) {
+    link.destroy();
+    const message = `the TLS handshake through the relay failed: ${classify(cause).message}`;
+    throw new QuorateError("ConnectionLost", message, { cause });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
+  const { createWebSocketStream } = await import("ws");
+  const link = createWebSocketStream(socket).on("error", () => {});
+  keepAlive(socket);
+  const end = () => link.destroy();
+  signal.addEventListener("abort", end);
+  link.once("close", () => signal.removeEventListener("abort", end));
+  if (signal.aborted) end();
+  return link;
+}
+
+/**
+ * The API server chooses a replica of the relay by chance, also one whose node has just died. So attempts overlap, and the first that succeeds
+ * is taken.
+ */
+async function dial(role: "listen" | "connect", options: TunnelOptions): Promise<WebSocket> {
+  const { client, relayNamespace: namespace, secret } = options;
+  const done = new AbortController();
+  const signal = AbortSignal.any([options.signal, done.signal]);
+  const { promise, resolve, reject } = Promise.withResolvers<WebSocket>();
+  let problem = "no answer";
+  const attempt = async () => {
+    try {
+      const how = { signal: AbortSignal.any([signal]), timeoutMs: DIAL_MS };
+      const socket = await client.webSocket({ namespace, name: SERVICE }, `/${role}/${secret.token}`, how);
+      if (done.signal.aborted) return socket.terminate();
+      done.abort();
+      resolve(socket);
+    } catch (error) {
+      const failure = classify(error);
+      problem = failure.message;
+      if (options.signal.aborted) reject(error);
+      else if (failure.class !== "transient" || failure.reason === "NotFound")
+        reject(
+          new QuorateError("NotInstalled", `${problem}; check the chart's values relay.enabled and relay.subjects`),
+        );
+    }
+  };
+  const again = setInterval(() => void attempt(), DIAL_AGAIN_MS);
+  const timer = setTimeout(() => {
+    const remedy = `the API server must reach its pods: kubectl get pods -n ${namespace} -l app.kubernetes.io/component=relay`;
+    reject(new QuorateError("NetworkUnreachable", `the relay is not reachable (${problem}); ${remedy}`));
+  }, DIAL_MS);
+  void attempt();
+  try {
+    return await promise;
+  } finally {
+    clearInterval(again);
+    clearTimeout(timer);
+    done.abort();
+  }
+}
