@@ -8,6 +8,8 @@ image:
   # sha256:…; wins over the tag.
   digest: ""
   pullPolicy: IfNotPresent
+  # The one architecture of the image, such as amd64: pods run only on such nodes. Empty: the image fits all nodes.
+  architecture: ""
 imagePullSecrets: []
 
 # trace, debug, info, warn, error
@@ -53,6 +55,11 @@ controllers:
 agent:
   # false: the agents are systemd units of hosts that are no Kubernetes nodes.
   enabled: true
+  # Where the agents alone reach the API server, such as a proxy on 127.0.0.1 of each host. Empty: as apiServer says.
+  apiServer:
+    host: ""
+    port: 6443
+  # A port of the hosts. Some CSI plugins, such as OpenStack's, have 9808 too: then choose another.
   metricsPort: 9808
   # Empty: the address of the Kubernetes node. 127.0.0.1: nobody else may ask. 0.0.0.0: on all networks of the host, those of the cluster too.
   metricsAddress: ""
@@ -66,6 +73,24 @@ agent:
   priorityClassName: system-node-critical
   podLabels: {}
   podAnnotations: {}
+
+# Joins users and agents for "kubectl quorate console", "vnc", "logs" and "image upload". The API server must be able to reach its pods.
+relay:
+  enabled: true
+  # With two, a console opens right after the loss of a node.
+  replicas: 2
+  port: 8090
+  # Who may reach it, beside the agents. That alone opens nothing: the right to a console is checked for each session.
+  subjects:
+    - { kind: Group, name: "system:authenticated", apiGroup: rbac.authorization.k8s.io }
+  resources:
+    requests: { cpu: 10m, memory: 48Mi }
+    limits: { memory: 256Mi }
+  nodeSelector: {}
+  tolerations:
+    - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
+    - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
+    - { key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule }
 
 # corosync-qnetd gives an outside vote to clusters with spec.qdevice.managed: of two hosts, the one that is left goes on. It runs on a
 # Kubernetes node that is no host of a cluster.

@@ -27,6 +27,29 @@ app.kubernetes.io/component: {{ . }}
 {{- end -}}
 {{- end -}}
 
+{{/* The nodes that can run the image, and that the part (`own`) asks for. */}}
+{{- define "quorate.nodeSelector" -}}
+{{- $fit := dict "kubernetes.io/os" "linux" -}}
+{{- with .root.Values.image.architecture }}{{ $_ := set $fit "kubernetes.io/arch" . }}{{ end -}}
+{{ mergeOverwrite $fit (.own | default dict) | toYaml }}
+{{- end -}}
+
+{{/* A warning for each other DaemonSet that has the agents' port on the hosts. Helm finds them only when it talks to a cluster. */}}
+{{- define "quorate.portWarnings" -}}
+{{- range $other := (lookup "apps/v1" "DaemonSet" "" "").items }}
+{{- $pod := $other.spec.template.spec }}
+{{- range $pod.containers }}
+{{- range .ports }}
+{{- $port := ternary .containerPort .hostPort (eq (toString $pod.hostNetwork) "true") }}
+{{- if and (eq (int $port) (int $.Values.agent.metricsPort)) (ne $other.metadata.name "quorate-agent") }}
+WARNING: DaemonSet {{ $other.metadata.namespace }}/{{ $other.metadata.name }} has port {{ int $port }} of the hosts too. No agent starts beside its pods.
+Choose another port: --set agent.metricsPort=PORT
+{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* Environment of every part. */}}
 {{- define "quorate.environment" -}}
 - name: POD_NAMESPACE

@@ -1,5 +1,5 @@
 # For people. Who may read a namespace may see the cluster in it. Changing it is not part of "edit" and "admin": who may
-# write a ClusterNode or a Guest decides what runs on a host as root, so the other two are bound by name:
+# write a ClusterNode or a Guest decides what runs on a host as root, so the others are bound by name:
 #
 #   kubectl -n lab create rolebinding operators --clusterrole=quorate-operator --group=operators
 #   kubectl -n lab create rolebinding administrators --clusterrole=quorate-admin --group=administrators
@@ -44,8 +44,14 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" .) | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
+    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+  - apiGroups: [quorate.dev]
+    resources: [guests/console]
+    verbs: [create]
+  - apiGroups: [quorate.dev]
+    resources: [consolesessions]
+    verbs: [get, list, watch, create, delete]
   # Agents make them.
   - apiGroups: [quorate.dev]
     resources: [recoverypoints]
@@ -54,3 +60,21 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list, watch]
+---
+# Serial consoles, screens and console logs of all guests of a namespace. A console is as good as a login, so neither quorate-view nor
+# quorate-operator has it.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: quorate-console
+  labels: {{- include "quorate.labels" (dict "root" .) | nindent 4 }}
+rules:
+  - apiGroups: [quorate.dev]
+    resources: [guests]
+    verbs: [get, list, watch]
+  - apiGroups: [quorate.dev]
+    resources: [guests/console]
+    verbs: [create]
+  - apiGroups: [quorate.dev]
+    resources: [consolesessions]
+    verbs: [get, list, watch, create, delete]

@@ -1,5 +1,6 @@
 {{- with .Values.agent }}
 {{- if .enabled }}
+{{- $apiServer := ternary .apiServer $.Values.apiServer (not (empty (.apiServer).host)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -30,10 +31,13 @@ spec:
       # The agent works on the host: its addresses, its processes, and through them its files and commands.
       hostNetwork: true
       hostPID: true
+      {{- if and $apiServer.host (not (regexMatch "^kubernetes(\\.default)?$|\\.svc(\\.|$)" $apiServer.host)) }}
+      # The cluster's DNS needs kube-proxy, as the Service "kubernetes" does. So the host's resolver is asked.
+      dnsPolicy: Default
+      {{- else }}
       dnsPolicy: ClusterFirstWithHostNet
-      {{- with .nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}
+      nodeSelector: {{- include "quorate.nodeSelector" (dict "root" $ "own" .nodeSelector) | nindent 8 }}
       {{- with .tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -45,7 +49,7 @@ spec:
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
           args: [agent, --node-name, $(NODE_NAME), --mode, DaemonSet, --metrics-port, {{ .metricsPort | quote }}, --metrics-address, {{ .metricsAddress | default "$(HOST_IP)" | quote }}]
           env:
-            {{- include "quorate.environment" $ | nindent 12 }}
+            {{- include "quorate.environment" (dict "Values" (dict "logLevel" $.Values.logLevel "apiServer" $apiServer)) | nindent 12 }}
             - name: HOST_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
           ports:
