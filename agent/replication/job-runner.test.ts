@@ -405,6 +405,15 @@ describe("a job that is deleted", () => {
     assert.equal(lab.calls.length, 4, "once");
   });
 
+  test("keeps a copy whose snapshots the disk here lacks, and says why and what to do", async () => {
+    await lab.run();
+    remove();
+    lab.here.length = 0;
+    await lab.tick();
+    assert.deepEqual([lab.calls, answer()?.status, answer()?.reason], [[], "False", "NoCommonBase"]);
+    assert.match(answer()?.message ?? "", /vm-100-root on n2 has data that .* n1 lacks.*removalPolicy to Keep/);
+  });
+
   test("keeps here what a third node goes on from", async () => {
     await lab.run();
     lab.here.splice(0, 1, { ...(lab.here[0] ?? assert.fail()), newestOn: ["n2", "n3"] });

@@ -142,7 +142,7 @@ export class JobRunner {
 
   /**
    * Removes the copies of a deleted job, when the controllers allow it and the job does not keep them. Only the node on which the guest lives
-   * and last ran does this, so that no copy is lost that somebody may need. Other nodes do not answer, and the copies stay.
+   * and last ran does this, because only it can compare them with the guest's disks. Other nodes do not answer, and the copies stay.
    */
   #remove(job: ReplicationJob): void {
     const { clock, node, jobs, cluster } = this.#options;

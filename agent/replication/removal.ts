@@ -1,5 +1,14 @@
 import { classify, QuorateError } from "../../lib/errors.ts";
-import { type GuestVolume, type JobId, neededBy, type StorageDriver } from "../storage/index.ts";
+import {
+  type GuestVolume,
+  inspectVolumes,
+  type JobId,
+  neededBy,
+  type StorageDriver,
+  type VolumeState,
+  volumeName,
+} from "../storage/index.ts";
+import { type ConflictReason, planVolume } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 /** The agent of the guest's node sets this condition on a deleted job. It is True when the copies are gone. The controller waits for that. */
@@ -20,25 +29,29 @@ export interface RemovalParts {
   readonly mayHave: readonly string[];
   readonly volumes: readonly GuestVolume[];
   readonly storage: (name: string) => StorageDriver | undefined;
-  readonly client: (target: string) => Promise<Pick<ReplicationTarget, "remove">>;
+  readonly client: (target: string) => Promise<Pick<ReplicationTarget, "describe" | "remove">>;
 }
 
 /**
- * Removes the copies of a deleted job. First come the copies on other nodes. Each node refuses if the volume is no copy of this job, or if the
- * guest runs or last ran there. Then this node removes the job's versions. This can be interrupted and repeated.
+ * Removes the copies of a deleted job. Nothing is removed unless this node has all data of all copies. First come the copies on other nodes. Each
+ * node refuses if the volume is no copy of this job, or if the guest runs or last ran there. Then this node removes the job's versions. This can be
+ * interrupted and repeated.
  * @returns what was kept, and why
- * @throws QuorateError when a node that may have a copy could not be asked
+ * @throws QuorateError when a node that may have a copy could not be asked, or a copy has data that this node lacks
  */
 export async function removeCopies(parts: RemovalParts): Promise<string[]> {
-  const { job, source, targets, nodes, volumes, storage } = parts;
-  const left: string[] = [];
-  for (const node of targets) {
-    if (node === source) continue;
-    if (!nodes.includes(node)) {
-      left.push(`${node} is no node of the cluster any more`);
-      continue;
-    }
+  const { job, source, targets, nodes, volumes } = parts;
+  const others = targets.filter((node) => node !== source);
+  const disks = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
+  const clients = [];
+  for (const node of others.filter((each) => nodes.includes(each))) {
     const client = await parts.client(node);
+    const copies = await client.describe(volumes);
+    for (const [i, disk] of disks.entries()) requireRedundant(parts, disk, copies[i], node);
+    clients.push(client);
+  }
+  const left: string[] = [];
+  for (const client of clients)
     for (const volume of volumes) {
       try {
         await client.remove(job, volume);
@@ -48,21 +61,45 @@ export async function removeCopies(parts: RemovalParts): Promise<string[]> {
         left.push(message);
       }
     }
-  }
-  for (const volume of volumes) await forgetHere(parts, volume, storage(volume.storage));
-  return left;
+  for (const volume of volumes) await forgetHere(parts, volume);
+  const gone = others.filter((node) => !nodes.includes(node));
+  return [...left, ...gone.map((node) => `${node} is no node of the cluster any more`)];
+}
+
+/**
+ * The objects say only where the guest ran last. Its disk there may be lost, recreated or restored from a backup since, so the snapshots decide.
+ * @throws QuorateError when the job's copy on `node` has data that `disk` lacks
+ */
+function requireRedundant(
+  { job, source }: RemovalParts,
+  disk: VolumeState,
+  copy: VolumeState | undefined,
+  node: string,
+): void {
+  if (copy?.exists !== true || copy.replicaOf !== job) return;
+  const refusal = (reason: ConflictReason, why: string) =>
+    new QuorateError(reason, `no copy is removed: ${volumeName(disk.id)} on ${node} ${why}`);
+  if (!disk.exists || disk.replicaOf !== undefined)
+    throw refusal("DataMissing", `may be all that is left, because ${source} does not have the guest's own disk`);
+  // Whether the disk may be sent says nothing about its data.
+  const { encrypted: _, ...data } = disk;
+  const plan = planVolume(data, copy);
+  const why = `has data that the guest's disk on ${source} lacks`;
+  if (plan.kind === "conflict") throw refusal(plan.reason, why);
+  if (plan.kind === "incremental" && plan.beyond === "Branch") throw refusal("Diverged", why);
+}
+
+function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver {
+  const driver = storage(volume.storage);
+  if (driver !== undefined) return driver;
+  const message = `storage "${volume.storage}" of volume "${volume.volume}" is not on this node`;
+  throw new QuorateError("StorageMissing", message);
 }
 
 /** Bases of other nodes stay. A later job to such a node removes them. */
-async function forgetHere(
-  { job, source, targets, nodes, mayHave }: RemovalParts,
-  volume: GuestVolume,
-  driver: StorageDriver | undefined,
-): Promise<void> {
-  if (driver === undefined) {
-    const message = `storage "${volume.storage}" of volume "${volume.volume}" is not on this node`;
-    throw new QuorateError("StorageMissing", message);
-  }
+async function forgetHere(parts: RemovalParts, volume: GuestVolume): Promise<void> {
+  const { job, source, targets, nodes, mayHave } = parts;
+  const driver = driverOf(parts, volume);
   const { replication } = driver;
   if (replication === undefined) return;
   const [state] = await driver.inspect([volume]);

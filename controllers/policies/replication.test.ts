@@ -232,6 +232,18 @@ describe("a mistake in a selector", () => {
     );
   });
 
+  for (const reason of ["StorageMissing", "DataMissing", "NoCommonBase"])
+    it(`deletes no job whose source has lost the disk (${reason})`, () => {
+      const world = started();
+      world.apply(KIND, "web", wrong);
+      world.settle();
+      const { metadata, status } = world.jobs().find(({ spec }) => spec.guestName === "web1") ?? assert.fail();
+      world.status("ReplicationJob", metadata.name, { ...status, lastRun: { outcome: "Failed", reason } });
+      world.wallMs += DAY_MS;
+      world.settle();
+      assert.deepEqual(world.names("ReplicationJob"), [metadata.name]);
+    });
+
   it("and a deleted Guest or policy leave the copies", () => {
     const world = started();
     world.delete("Guest", "web1");

@@ -25,9 +25,12 @@ export interface Unselected {
   readonly isNew?: boolean;
 }
 
+/** A run that failed for one of these reasons may have found data in the copy that the guest's node lacks. */
+const SOURCE_LACKS_DATA = new Set(["StorageMissing", "DataMissing", "NoCommonBase", "Diverged", "TargetNewer"]);
+
 /**
  * A mistake in a selector or in labels must not destroy copies. So the jobs run on for as long as their policy says. Then they are deleted with
- * their copies, but only while the guest's own node is there: without it, a copy may be all that is left of the guest.
+ * their copies, but only while the guest's own node is there and has its disks: otherwise a copy may be all that is left of the guest.
  */
 export function planUnselected(
   job: ReplicationJob,
@@ -50,7 +53,8 @@ export function planUnselected(
     const work = patch(REPLICATION_JOBS, metadata, { metadata: { uid: metadata.uid, annotations } }, MANAGERS.policies);
     return { ...of, owner, work, removalMs: wallMs + delayMs, isNew: true };
   }
-  const isHome = isOnline(nodes.get(found.status?.nodeName ?? ""));
+  const isHome =
+    isOnline(nodes.get(found.status?.nodeName ?? "")) && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
   if (wallMs >= sinceMs + delayMs && isHome) return { ...of, owner, work: removeWithCopies(job) };
   return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
 }

@@ -19,6 +19,8 @@ export interface ToyNode {
   readonly name: string;
   readonly identity: TlsIdentity;
   readonly storage: StorageDriver;
+  /** The folder of the storage. */
+  readonly path: string;
 }
 
 /** Two nodes of one cluster on this machine. The guest's disk is on n1. */
@@ -46,7 +48,7 @@ export class ToyNodes implements AsyncDisposable {
       const drivers = { ...STORAGE_DRIVERS, Toy: openToy };
       const storage = new Storages({ host: localHost(), node: name, cluster: () => cluster, drivers }).of("toys");
       if (storage === undefined) throw new Error("the driver is not in the registry");
-      return { name, identity: await authority.identity(name), storage };
+      return { name, identity: await authority.identity(name), storage, path };
     };
     const nodes = new ToyNodes(folder, await node("n1"), await node("n2"));
     await nodes.n1.storage.ensureVolume(root, { sizeBytes: DISK_BYTES, guest: root.guest });
