@@ -117,6 +117,21 @@ describe("the fencing protocol, model-checked", () => {
     "M is one tick shorter than T + F + W": { T: 2, F: 1, W: 4, M: 6 },
     "M is far too short": { M: 3 },
     "the time under a quorum override counts": { WITH_OVERRIDE: true, BREAK_IGNORE_OVERRIDE: true },
+    "a restarted CRM forgets who may run a quorum override": {
+      WITH_OVERRIDE: true,
+      FAULTS: 6,
+      BREAK_FORGET_OVERRIDE: true,
+    },
+    "only a node that was heard under a quorum override is taken to run it": {
+      WITH_OVERRIDE: true,
+      BREAK_LIST_WHEN_HEARD: true,
+    },
+    "time counts from the end of a quorum override, not from when the node has loaded the end": {
+      WITH_OVERRIDE: true,
+      T: 3,
+      W: 4,
+      BREAK_COUNT_WHILE_LISTED: true,
+    },
     "a report counts up to now, not to the one before the newest": { WITH_REPORTS: true, BREAK_COUNT_SILENCE: true },
     "words from before the node renewed its Lease count against it": {
       WITH_REPORTS: true,

@@ -59,7 +59,7 @@
 
 /*
  * What may come on top, each by its own flag, so that a search stays small: WITH_LAG, WITH_GIVE_BACK, WITH_FORGETTING, WITH_SLEEP,
- * WITH_TIMINGS, WITH_RESTORE, WITH_SILENCE, WITH_LEASE. Beside each stands the rule that answers it, and BREAK_... leaves that rule out.
+ * WITH_TIMINGS, WITH_RESTORE, WITH_SILENCE, WITH_LEASE, WITH_OVERRIDE. Beside each stands the rule that answers it, and BREAK_... leaves that rule out.
  */
 
 /* The environment. */
@@ -71,7 +71,7 @@ bool keeperRuns = true;
 bool agentRuns = true;
 bool hostFrozen = false;    /* everything on A but its watchdog and the guest's last write */
 bool watchdogWorks = true;
-bool override = false;      /* break glass: expected votes lowered, A may be quorate alone */
+bool override = false;      /* break glass: a configuration with fewer expected votes is published */
 byte faults = 0;
 
 /* Node A. */
@@ -93,6 +93,28 @@ byte epoch = 1;
 bool takenByCrm = false;
 bool ownerIsB = false;      /* the guest's binding */
 bool renewed = false;       /* A's Lease changed in this tick */
+
+#ifdef WITH_OVERRIDE
+/*
+ * A loads the override, and its end, at any later time or never. The rule: the store lists A from the moment when the override is published
+ * until A reports a later configuration, and no time counts against A while it is listed.
+ */
+bool overrideA = false;     /* A runs the override's configuration, and may be quorate alone */
+bool listed = false;
+#else
+#define overrideA false
+#define listed false
+#endif
+#if defined(BREAK_IGNORE_OVERRIDE)
+#define timeCounts true
+#define mayTake true
+#elif defined(BREAK_COUNT_WHILE_LISTED)
+#define timeCounts (!override)
+#define mayTake (!listed)
+#else
+#define timeCounts (!override && !listed)
+#define mayTake true
+#endif
 
 #ifdef WITH_LAG
 /* A's agent watches the binding. What it has of it may be of any time ago. The rule: a start is decided on a read, not on the watch. */
@@ -189,7 +211,7 @@ byte watched = 0;           /* ticks for which the CRM has listened without an o
 #ifdef BREAK_NO_CONTACT
 #define inContact true
 #else
-#define inContact (contactAge <= D || override)
+#define inContact (contactAge <= D || overrideA)
 #endif
 #else
 #define inContact true
@@ -314,11 +336,11 @@ inline hear() {
 #endif
   if :: begun && lacking < MOST -> lacking++ :: else -> skip fi;
   if
-  :: override -> forgetReports
-  :: !override && heard && !saidLacks -> forgetReports
-  :: !override && heard && saidLacks && begun && !saidGap -> silence = 0; proven = enough; enough = (lacking >= delay && hasRunOut)
-  :: !override && heard && saidLacks && (!begun || saidGap) -> forgetReports; begun = true
-  :: !override && !heard -> if :: silence < FRESH -> silence++ :: else -> forgetReports fi
+  :: !timeCounts -> forgetReports
+  :: timeCounts && heard && !saidLacks -> forgetReports
+  :: timeCounts && heard && saidLacks && begun && !saidGap -> silence = 0; proven = enough; enough = (lacking >= delay && hasRunOut)
+  :: timeCounts && heard && saidLacks && (!begun || saidGap) -> forgetReports; begun = true
+  :: timeCounts && !heard -> if :: silence < FRESH -> silence++ :: else -> forgetReports fi
   fi;
 #ifndef BREAK_WORDS_BEFORE_RENEWAL
   if :: renewed -> enough = false; proven = false :: else -> skip fi;    /* what was said before A renewed its Lease is no word against it */
@@ -372,8 +394,14 @@ inline environment() {
 #ifdef WITH_RESTORE
         ; crmSawB = false; crmSawA = false
 #endif
+#ifdef BREAK_FORGET_OVERRIDE
+        ; listed = override
+#endif
 #ifdef WITH_OVERRIDE
      :: override = !override
+#ifndef BREAK_LIST_WHEN_HEARD
+        ; listed = true
+#endif
 #endif
 #ifdef WITH_BROKEN_WATCHDOG
      :: watchdogWorks -> watchdogWorks = false
@@ -448,8 +476,8 @@ inline corosync() {
      :: else ->
         if :: stale < T -> stale++ :: else -> skip fi;
         if
-        :: override -> quorateA = true
-        :: !override -> if :: quorateA = false :: stale < T -> skip fi
+        :: overrideA -> quorateA = true
+        :: !overrideA -> if :: quorateA = false :: stale < T -> skip fi
         fi
      fi
   fi
@@ -470,7 +498,7 @@ inline keeper() {
   if
   :: keeperRuns && awake ->
      if
-     :: corosyncRuns && quorateA && inContact && (proofAge <= F || believed || override) -> proofAge = 0
+     :: corosyncRuns && quorateA && inContact && (proofAge <= F || believed || overrideA) -> proofAge = 0
      :: else -> if :: proofAge <= F -> proofAge++ :: else -> skip fi
      fi;
 #ifdef WITH_LEASE
@@ -531,6 +559,20 @@ inline giveUp() {
      isFree = true; epochA = 0; holdsBoot = false
   :: skip
   fi
+}
+#endif
+
+#ifdef WITH_OVERRIDE
+/* A's agent loads the published configuration, and reports it in a later tick. */
+inline configure() {
+  if
+  :: agentRuns && awake && apiA && overrideA != override -> overrideA = override; stale = 0
+  :: agentRuns && awake && apiA && !overrideA && !override && listed -> listed = false
+  :: skip
+  fi
+#ifdef BREAK_LIST_WHEN_HEARD
+  ; listed = listed || (override && renewed)
+#endif
 }
 #endif
 
@@ -617,18 +659,14 @@ inline crm() {
 #ifdef BREAK_IGNORE_OVERRIDE
      watched = S;
 #else
-     if :: override -> watched = 0 :: !override && watched < S -> watched++ :: else -> skip fi;
+     if :: !timeCounts -> watched = 0 :: timeCounts && watched < S -> watched++ :: else -> skip fi;
 #endif
 #endif
 #ifdef WITH_REPORTS
      hear();
 #else
      if
-#ifdef BREAK_IGNORE_OVERRIDE
-     :: memberSeen -> lacking = 0
-#else
-     :: memberSeen || override -> lacking = 0                              /* under an override, time proves nothing */
-#endif
+     :: memberSeen || !timeCounts -> lacking = 0
      :: else -> if :: lacking < MOST -> lacking++ :: else -> skip fi
      fi;
 #endif
@@ -639,7 +677,7 @@ inline crm() {
 #ifdef BREAK_LEASE_ONLY
      :: unchanged >= leaseDelay && !takenByCrm && !ownerIsB -> takenByCrm = true; epoch++
 #endif
-     :: unchanged >= leaseDelay && gone && crmMayAct && !takenByCrm && !ownerIsB ->
+     :: unchanged >= leaseDelay && gone && mayTake && crmMayAct && !takenByCrm && !ownerIsB ->
 #ifdef WITH_FENCE_DEVICE
         resetA();                                                          /* taken only when the device confirmed "off" */
 #endif
@@ -698,6 +736,9 @@ active proctype world() {
   do
   :: atomic {
        environment();
+#ifdef WITH_OVERRIDE
+       configure();
+#endif
        corosync();
 #ifdef WITH_SILENCE
        pings();
@@ -734,6 +775,6 @@ active proctype world() {
 }
 
 #define calm (faults == FAULTS)
-#define cutForGood (!linkUp && !override && apiCrm && crmRuns)
+#define cutForGood (!linkUp && !override && !listed && apiCrm && crmRuns)
 /* Once nothing more happens, a cut node's guest runs at the majority for ever. */
 ltl recovered { [] ((calm && cutForGood) -> <> guestB) }
