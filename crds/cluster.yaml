@@ -829,6 +829,29 @@ spec:
                         The proof that a node is gone needs more than half of these votes. It is the largest total, with the votes of the QDevice, of
                         all configurations that a host may still run. Each published configuration counts until every node reports that it runs the
                         newest.
+                    overrideRisk:
+                      title: OverrideRisk
+                      type: object
+                      required: [version]
+                      description: >-
+                        Hosts that may still run a quorum override, and so may be quorate alone. No timeout proves them off; a fence device
+                        or kubectl quorate confirm-off does.
+                      properties:
+                        version:
+                          type: integer
+                          format: int64
+                          description: >-
+                            The newest config_version that had a quorum override, or of which that is not known, as after a restore. 0 if
+                            there is none.
+                        nodeNames:
+                          type: array
+                          maxItems: 1024
+                          x-kubernetes-list-type: atomic
+                          description: Nodes that have not reported a later version yet.
+                          items:
+                            type: string
+                            maxLength: 63
+                            description: Name of a ClusterNode.
                     formerNodes:
                       type: array
                       maxItems: 1024

@@ -607,10 +607,31 @@ export interface ConfigStatus {
    */
   expectedVotes?: number;
   /**
+   * Hosts that may still run a quorum override, and so may be quorate alone. No timeout proves them off; a fence device
+   * or kubectl quorate confirm-off does.
+   */
+  overrideRisk?: OverrideRisk;
+  /**
    * Nodes that left the cluster. No other node gets their ids, because their hosts may come back with an old
    * configuration.
    */
   formerNodes?: FormerNode[];
+}
+
+/**
+ * Hosts that may still run a quorum override, and so may be quorate alone. No timeout proves them off; a fence device
+ * or kubectl quorate confirm-off does.
+ */
+export interface OverrideRisk {
+  /**
+   * The newest config_version that had a quorum override, or of which that is not known, as after a restore. 0 if there
+   * is none.
+   */
+  version: number;
+  /**
+   * Nodes that have not reported a later version yet.
+   */
+  nodeNames?: string[];
 }
 
 /**

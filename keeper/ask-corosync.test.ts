@@ -54,7 +54,7 @@ describe("asking corosync over one connection", () => {
     const answer = corosync.view.ask();
     await corosync.passes(200);
     corosync.asked[0]?.resolve(word("1.1"));
-    assert.deepEqual(await answer, { askedAtMs: 10_000, answeredAtMs: 10_200, quorate: true, ringId: "1.1" });
+    assert.deepEqual(await answer, { askedAtMs: 10_000, answeredAtMs: 10_200, quorate: true, ringId: "1.1", votes: 1 });
     await corosync.passes(300);
     const { state, ageMs, quorum } = corosync.view.reply;
     assert.deepEqual([state, ageMs, quorum?.ringId], ["Running", 500, "1.1"]);
@@ -75,7 +75,13 @@ describe("asking corosync over one connection", () => {
     await settled();
     assert.equal(corosync.asked.length, 2, "asked anew");
     corosync.asked[1]?.resolve(word("1.5", false));
-    assert.deepEqual(await answer, { askedAtMs: 13_500, answeredAtMs: 13_500, quorate: false, ringId: "1.5" });
+    assert.deepEqual(await answer, {
+      askedAtMs: 13_500,
+      answeredAtMs: 13_500,
+      quorate: false,
+      ringId: "1.5",
+      votes: 1,
+    });
   });
 
   test("an old question that fails when corosync dies does not keep the next from being asked", async () => {

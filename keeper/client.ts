@@ -6,6 +6,7 @@ import type {
   Hello,
   KeeperStatus,
   Operation,
+  OverrideLimit,
   QuorumReply,
   Refusal,
   Reply,
@@ -82,6 +83,11 @@ export class KeeperClient {
    */
   async renewed(sentAtMs: number): Promise<KeeperStatus> {
     return (await this.#ask("renewed", { sentAtMs })) as KeeperStatus;
+  }
+
+  /** Tells it when a quorum override ends. Undefined: corosync runs without one. @throws QuorateError, also from a keeper of an earlier release */
+  async override(override: OverrideLimit | undefined): Promise<KeeperStatus> {
+    return (await this.#ask("override", override === undefined ? {} : { override })) as KeeperStatus;
   }
 
   /** Ends the connection that is kept. */

@@ -572,3 +572,38 @@ describe("a host without quorum whose Lease is renewed", () => {
     refused(await world.ask("renewed"), "NotMyClock");
   });
 });
+
+describe("a quorum override", () => {
+  /** Quorate with one of three votes, for ten more seconds. */
+  async function overridden(): Promise<World> {
+    const world = await new World().armed();
+    world.corosync = { ...yes, votes: 1 };
+    const override = { expirationTime: "2026-01-01T00:00:10Z", endsAtMs: world.nowMs + 10_000, neededVotes: 2 };
+    await world.keeper.handle({ op: "override", override });
+    assert.equal((await world.pingsOf(() => world.tick(20))).length, 20);
+    return world;
+  }
+
+  test("proves nothing after it has expired, also to the next keeper", async () => {
+    const world = await overridden();
+    assert.deepEqual(await world.pingsOf(() => world.tick(2)), []);
+    assert.match((await statusOf(world)).error ?? "", /override, which expired at 2026-01-01T00:00:10Z/);
+    refused(await world.ask("arm"), "NoQuorumProof");
+    world.killKeeper();
+    world.startKeeper();
+    assert.deepEqual(await world.pingsOf(() => world.tick(2)), []);
+  });
+
+  test("that has expired does not touch a real majority", async () => {
+    const world = await overridden();
+    world.corosync = { ...yes, votes: 2 };
+    assert.deepEqual(await world.pingsOf(() => world.tick()), ["pet"]);
+  });
+
+  test("is forgotten on request, so that the cluster may shrink", async () => {
+    const world = await overridden();
+    await world.ask("override");
+    assert.deepEqual(await world.pingsOf(() => world.tick()), ["pet"]);
+    assert.equal((await statusOf(world)).overrideExpirationTime, undefined);
+  });
+});

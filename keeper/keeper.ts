@@ -129,8 +129,11 @@ export class Keeper {
     if ("silent" in answer) return answer.silent;
     const { history, proves } = judge(this.#history, answer, this.#parts.config);
     this.#history = history;
-    this.#isProofLastWord = proves;
+    const { endsAtMs = Number.POSITIVE_INFINITY, neededVotes = 0, expirationTime } = this.#state.override ?? {};
+    const isExpired = answer.askedAtMs >= endsAtMs && (answer.votes ?? 0) < neededVotes;
+    this.#isProofLastWord = proves && !isExpired;
     if (!answer.quorate) return "this host is in a partition without quorum";
+    if (isExpired) return `corosync is quorate only by a quorum override, which expired at ${expirationTime}`;
     if (answer.inTouch === false) return "corosync says that it is quorate, but too few members answer its pings";
     this.#isSettling = !proves;
     if (!proves) return "corosync was silent for longer than its token time-out and is not believed yet";
@@ -139,10 +142,14 @@ export class Keeper {
   }
 
   /** @throws Refused */
-  async handle({ op, sentAtMs }: WatchdogRequest): Promise<Hello | KeeperStatus | ClockReply> {
+  async handle({ op, sentAtMs, override }: WatchdogRequest): Promise<Hello | KeeperStatus | ClockReply> {
     if (op === "hello") return { ok: true, release: this.#parts.release, protocol: 1, pid: process.pid };
     if (op === "clock") return { ok: true, nowMs: this.#parts.nowMs() };
     if (op === "renewed") this.#hearOfRenewal(sentAtMs);
+    if (op === "override") {
+      this.#refuseInTrouble();
+      this.#save({ override });
+    }
     if (op === "arm") await this.#arm();
     if (op === "disarm") await this.#disarm();
     if (op === "expire") this.#expire();
@@ -354,7 +361,7 @@ export class Keeper {
   }
 
   #status(): KeeperStatus {
-    const { armed, expiring, since } = this.#state;
+    const { armed, expiring, since, override } = this.#state;
     const { identity, nowayout } = this.#watchdog.facts();
     const { timeoutSeconds, isHeld, unfitness, petAtMs } = this.#watchdog;
     const error = this.#error ?? unfitness?.message;
@@ -373,6 +380,7 @@ export class Keeper {
       ...(leaseMaxAgeMs === undefined ? {} : { leaseMaxAgeMs }),
       ...(livesByLease ? { livesByLease } : {}),
       ...(this.#isSettling ? { settling: true } : {}),
+      ...(override === undefined ? {} : { overrideExpirationTime: override.expirationTime }),
       ...(armed ? { since } : {}),
       ...(identity === undefined ? {} : { identity }),
       ...(timeoutSeconds === undefined ? {} : { timeoutSeconds }),

@@ -88,9 +88,9 @@ export async function main(args: string[]): Promise<void> {
     wallTime: () => new Date(systemClock.wallMs()).toISOString(),
     log,
   });
-  const server = await listen(values.socket, async ({ op, sentAtMs }) => {
+  const server = await listen(values.socket, async ({ op, ...more }) => {
     if (op === "quorum") return corosync.freshReply();
-    if (op !== "cmap") return keeper.handle(sentAtMs === undefined ? { op } : { op, sentAtMs });
+    if (op !== "cmap") return keeper.handle({ op, ...more });
     if (corosync.reply.state !== "Running") throw new Refused("CorosyncSilent", corosync.reply.message ?? "");
     return { ok: true, ...(await cmap()) };
   });

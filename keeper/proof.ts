@@ -20,6 +20,8 @@ export interface Answer {
   ringId: string;
   /** Members with enough votes have lately answered pings of this host. Undefined: not asked for. */
   inTouch?: boolean;
+  /** Votes of the members, with those of a quorum device. */
+  votes?: number;
 }
 
 /** The memory of the previous answer. */

@@ -14,14 +14,38 @@ import type { CmapEntries, QuorumWord } from "./corosync-library/index.ts";
  * - `clock`: the keeper's clock, for the next.
  * - `renewed`, with `sentAtMs`: the API server has accepted a renewal of the node's Lease by its agent. `sentAtMs` is the keeper's clock, asked
  *   for before the renewal was sent. While it is not too old, nobody else can have the Lease, and the host may live without quorum.
+ * - `override`, with `override`: a quorum override is in force. Once it has expired, quorum counts only with the votes that are needed without
+ *   it, so that a host that is cut off does not stay quorate alone for ever. Survives a restart of the keeper. Without `override`: forget it.
  */
-export const OPERATIONS = ["hello", "status", "arm", "disarm", "expire", "quorum", "cmap", "clock", "renewed"] as const;
+export const OPERATIONS = [
+  "hello",
+  "status",
+  "arm",
+  "disarm",
+  "expire",
+  "quorum",
+  "cmap",
+  "clock",
+  "renewed",
+  "override",
+] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 export interface Request {
   op: Operation;
   /** With `renewed`. */
   sentAtMs?: number;
+  /** With `override`. */
+  override?: OverrideLimit;
+}
+
+export interface OverrideLimit {
+  /** As the Cluster has it. Only shown: the keeper does not trust the wall clock. */
+  expirationTime: string;
+  /** The same moment on the keeper's clock. */
+  endsAtMs: number;
+  /** The majority of all votes. */
+  neededVotes: number;
 }
 
 export interface Hello {
@@ -68,6 +92,8 @@ export interface KeeperStatus {
   leaseMaxAgeMs?: number;
   /** Without quorum, the watchdog is petted because the node's Lease is renewed. */
   livesByLease?: true;
+  /** The end of the quorum override that this keeper was told of. */
+  overrideExpirationTime?: string;
   /** Systemd holds the open device too, so that a keeper that dies does not pet it by closing it. */
   held: boolean;
   /** What is wrong now, in words. */

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { dirname } from "node:path";
-import { OPERATIONS, Refused, type Reply, type Request } from "./protocol.ts";
+import { OPERATIONS, type OverrideLimit, Refused, type Reply, type Request } from "./protocol.ts";
 
 const MAX_LINE = 4096;
 const IDLE_MS = 30_000;
@@ -61,15 +61,28 @@ function converse(socket: Socket, handle: (request: Request) => Promise<Reply>):
 async function answer(line: string, handle: (request: Request) => Promise<Reply>): Promise<Reply> {
   try {
     const asked: unknown = JSON.parse(line);
-    const { op: name, sentAtMs } = (typeof asked === "object" && asked !== null ? asked : {}) as Record<
-      string,
-      unknown
-    >;
+    const {
+      op: name,
+      sentAtMs,
+      override,
+    } = (typeof asked === "object" && asked !== null ? asked : {}) as Record<string, unknown>;
     const op = OPERATIONS.find((each) => each === name);
     if (op === undefined) throw new Refused("UnknownOperation", `"op" must be one of ${OPERATIONS.join(", ")}`);
+    if (override !== undefined) return await handle({ op, override: limitIn(override) });
     return await handle(typeof sentAtMs === "number" ? { op, sentAtMs } : { op });
   } catch (error) {
     const reason = error instanceof Refused ? error.reason : error instanceof SyntaxError ? "NotJson" : "KeeperError";
     return { ok: false, reason, message: error instanceof Error ? error.message : String(error) };
   }
+}
+
+/** @throws Refused */
+function limitIn(given: unknown): OverrideLimit {
+  const { expirationTime, endsAtMs, neededVotes } = (given ?? {}) as Record<string, unknown>;
+  if (typeof expirationTime === "string" && typeof endsAtMs === "number" && typeof neededVotes === "number")
+    return { expirationTime, endsAtMs, neededVotes };
+  throw new Refused(
+    "InvalidOverride",
+    '"override" needs the text expirationTime, and the numbers endsAtMs and neededVotes',
+  );
 }

@@ -1,5 +1,6 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
+import type { OverrideLimit } from "./protocol.ts";
 
 /** State on the host's disk that must survive the keeper. It is written before the keeper confirms anything that depends on it. */
 export interface StoredState {
@@ -7,6 +8,7 @@ export interface StoredState {
   expiring: boolean;
   /** The watchdog expires because the host was not reset when it should have been. */
   outlived?: true;
+  override?: OverrideLimit | undefined;
   /** Wall clock, for people. */
   since: string;
   /** The boot of the host it belongs to: a reset ends all of it. */

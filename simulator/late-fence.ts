@@ -68,8 +68,6 @@ export class LateFence {
   readonly #world: WatchedWorld;
   readonly #waits = new Map<string, Wait>();
   readonly #told = new Set<string>();
-  /** Hosts that run, or ran when they were last on, by a quorum override: for all that others know, they may be quorate alone. */
-  readonly #overridden = new Set<string>();
   #rings = "";
   #ringsSince = 0;
   #isStale = true;
@@ -106,7 +104,6 @@ export class LateFence {
     const byMembership =
       (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + RESOLUTION;
     for (const host of nodes.values()) {
-      this.#noteOverride(host.name);
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);
       const wait = this.#waits.get(host.name);
@@ -121,12 +118,6 @@ export class LateFence {
       this.#waits.set(host.name, next);
       time.after(bound + RESOLUTION, () => this.#judge(host.name, next));
     }
-  }
-
-  #noteOverride(name: string): void {
-    const loaded = this.#world.corosync.loaded(name);
-    if (loaded?.config.expectedVotes !== undefined) this.#overridden.add(name);
-    else if (loaded !== undefined) this.#overridden.delete(name);
   }
 
   #noteRings(): void {
@@ -180,7 +171,9 @@ export class LateFence {
     const lease = this.#lease(host);
     const node = this.#world.api.peek(CLUSTER_NODES, { namespace: NAMESPACE, name: host.name });
     const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${host.name}/`);
-    const isOverridden = this.#overridden.has(host.name);
+    const { status } = this.#world.api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER }) ?? {};
+    // For all that the others know, it may be quorate alone.
+    const isOverridden = status?.config?.overrideRisk?.nodeNames?.includes(host.name) === true;
     const livesByLease = this.#speaks(host);
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;

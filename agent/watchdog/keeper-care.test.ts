@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pino } from "pino";
-import { SOCKET_PATH, UNIT_NAME } from "../../keeper/index.ts";
+import { type KeeperLine, type Request, SOCKET_PATH, UNIT_NAME } from "../../keeper/index.ts";
 import { timePasses } from "../../kube/testing/until.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -375,4 +375,34 @@ describe("the keeper of a node", () => {
     await assert.rejects(keeper.remove(), { reason: "KeeperArmed" });
     assert.ok(await host.readFile(UNIT_PATH));
   });
+});
+
+it("tells the keeper when a quorum override ends, and takes that back only when corosync runs a later configuration", async () => {
+  using files = new FakeHost();
+  let limit: Request["override"];
+  const keeper: KeeperLine = async ({ op, override }) => {
+    if (op === "override") limit = override;
+    const told = limit === undefined ? {} : { overrideExpirationTime: limit.expirationTime };
+    return { ok: true, nowMs: 500, armed: false, expiring: false, device: "", quorate: true, held: false, ...told };
+  };
+  const expirationTime = "1970-01-01T00:01:00Z";
+  const spec: Record<string, object | undefined> = { ha: {}, quorumOverride: { expirationTime } };
+  const status = { observedGeneration: 2, config: { expectedVotes: 5, overrideRisk: { version: 7 } } };
+  const running = { configVersion: 7 };
+  const care = new KeeperCare({
+    host: Object.assign(files, { keeper }),
+    clock: { elapsedMs: () => 0, wallMs: () => 20_000 },
+    caches: { cluster: () => ({ metadata: { generation: 2 }, spec, status }) },
+    corosync: { status: { running } },
+    ...{ log, goesDown: () => false, onChange: () => {} },
+  } as unknown as KeeperCareOptions);
+  await care.keep();
+  await care.keep();
+  assert.deepEqual(limit, { expirationTime, endsAtMs: 40_500, neededVotes: 3 });
+  spec.quorumOverride = undefined;
+  await care.keep();
+  assert.notEqual(limit, undefined);
+  running.configVersion = 8;
+  await care.keep();
+  assert.equal(limit, undefined);
 });

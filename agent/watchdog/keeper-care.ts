@@ -110,6 +110,9 @@ export class KeeperCare {
 
   /** Installs, updates and asks it. */
   async keep(): Promise<void> {
+    await this.#tellOfOverride().catch((error: unknown) =>
+      this.#options.log.warn(`the keeper does not know when the quorum override ends: ${classify(error).message}`),
+    );
     const { release, caches, corosync, log, goesDown } = this.#options;
     const cluster = caches.cluster();
     const { quorumProofAge, contactAge, leaseAge } = cluster?.status?.timings ?? {};
@@ -156,6 +159,28 @@ export class KeeperCare {
     } finally {
       await this.#ask();
     }
+  }
+
+  /** The keeper ends a quorum override on a host that is cut off. It may forget the override once corosync runs a later configuration. */
+  async #tellOfOverride(): Promise<void> {
+    const { caches, clock, corosync } = this.#options;
+    const cluster = caches.cluster();
+    if (this.#status === undefined || cluster?.status?.config?.expectedVotes === undefined) return;
+    const { expectedVotes, overrideRisk } = cluster.status.config;
+    const told = this.#status.overrideExpirationTime;
+    const { expirationTime = "" } = cluster.spec.quorumOverride ?? {};
+    const leftMs = Date.parse(expirationTime) - clock.wallMs();
+    if (leftMs > 0) {
+      if (told === expirationTime) return;
+      const endsAtMs = (await this.#client.clock()) + leftMs;
+      await this.#client.override({ expirationTime, endsAtMs, neededVotes: Math.floor(expectedVotes / 2) + 1 });
+    } else {
+      const isCurrent = cluster.status.observedGeneration === cluster.metadata.generation;
+      const isPast = (corosync.status?.running?.configVersion ?? 0) > (overrideRisk?.version ?? 0);
+      if (told === undefined || !isCurrent || !isPast) return;
+      await this.#client.override(undefined);
+    }
+    await this.#ask();
   }
 
   /** @returns whether anything was changed */

@@ -15,6 +15,8 @@ import {
 import { withDefaults } from "../../crds/testing/validate.ts";
 import type { Lease } from "../../kube/index.ts";
 import { votesInForce } from "../votes-in-force.ts";
+import { observerInput } from "./cluster-watch.ts";
+import type { ClusterObjects } from "./objects.ts";
 import { LeaseObserver } from "./observer.ts";
 
 /** As they are declared; in the published configuration, with their votes, unless `status` says otherwise. */
@@ -44,6 +46,7 @@ class Watched {
   readonly renewals = new Map<string, { count: number; said: Said; ring: string }>();
   now = 0;
   quorumOverride = false;
+  mayRunOverride: string[] = [];
 
   constructor() {
     this.observer.setTimings({ fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 });
@@ -84,10 +87,9 @@ class Watched {
       }),
     );
     const cluster = { spec: this.spec, status: this.status } as Cluster;
-    const { quorumOverride } = this;
-    const configVersion = this.status.config?.version;
+    const { quorumOverride, mayRunOverride } = this;
     const votes = votesInForce(cluster, this.nodes);
-    return { nodes: this.nodes, resources: [], leases, quorumOverride, configVersion, votes };
+    return { nodes: this.nodes, resources: [], leases, quorumOverride, mayRunOverride, votes };
   }
 
   /** Of n1. */
@@ -173,37 +175,40 @@ class Three extends Watched {
 const without1: Said = { members: [2, 3], names: ["n2", "n3"] };
 
 describe("a quorum override", () => {
-  const runs = (configVersion: number) => (id: number) =>
-    clusterNode(`n${id}`, id, { nodeId: id, votes: 1, corosync: { configVersion } });
-  const all = { members: [1, 2, 3], names: ["n1", "n2", "n3"] };
+  const others = { n2: without1, n3: without1 };
 
-  test("of whose end a host did not hear leaves it quorate alone: no time proves it off", () => {
+  test("that a host may still run keeps time from proving it off, also for an observer that never saw the override", () => {
     const cut = new Three();
-    cut.quorumOverride = true;
-    cut.status = { config: { version: 2, expectedVotes: 3 } };
-    cut.nodes = [1, 2, 3].map(runs(2));
-    cut.pass(10, { n1: all, n2: all, n3: all }).pass(10, { n2: without1, n3: without1 });
-    cut.quorumOverride = false;
-    cut.status = { config: { version: 3, expectedVotes: 3 } };
-    cut.nodes = [runs(2)(1), runs(3)(2), runs(3)(3)];
-    cut.pass(120, { n2: without1, n3: without1 });
-    assert.match(cut.verdict.reasons.join(), /last heard under a quorum override/);
+    cut.mayRunOverride = ["n1"];
+    cut.lose(without1, 120);
+    assert.match(cut.verdict.reasons.join(), /may have loaded a quorum override.*confirm-off n1/);
     assert.equal(cut.verdict.proven, false);
+    assert.equal(cut.observer.confirm("n1", cut.input, cut.now).proven, false);
+    assert.equal(cut.observer.sights(cut.input, cut.now).get("n1")?.fenceTime, undefined, "nor after a restore");
   });
 
-  test("holds up no fence of a host that has heard of its end, or was away before it began", () => {
-    const back = new Three();
-    back.quorumOverride = true;
-    back.pass(10, { n1: all, n2: all, n3: all });
-    back.quorumOverride = false;
-    back.nodes = [1, 2, 3].map(runs(1));
-    assert.equal(back.lose(without1).verdict.proven, true, back.verdict.reasons.join());
-    const before = new Three().lose(without1, 5);
-    before.quorumOverride = true;
-    before.pass(10, { n2: without1, n3: without1 });
-    before.quorumOverride = false;
-    before.pass(40, { n2: without1, n3: without1 });
-    assert.equal(before.verdict.proven, true, before.verdict.reasons.join());
+  test("that another host may run holds up no fence", () => {
+    const cut = new Three();
+    cut.mayRunOverride = ["n2"];
+    assert.equal(cut.lose(without1).verdict.proven, true, cut.verdict.reasons.join());
+  });
+
+  test("whose end a host reports late has the time counted from that report", () => {
+    const cut = new Three();
+    cut.mayRunOverride = ["n1"];
+    cut.lose(without1, 120);
+    cut.mayRunOverride = [];
+    assert.equal(cut.pass(19, others).verdict.proven, false);
+    assert.equal(cut.pass(10, others).verdict.proven, true, cut.verdict.reasons.join());
+  });
+
+  test("may have come and gone while the status is two changes behind the spec", () => {
+    const { nodes, spec, status } = new Three();
+    const atRisk = (generation: number) => {
+      const cluster = { metadata: { generation }, spec, status: { ...status, observedGeneration: 4 } };
+      return observerInput({ cluster, nodes } as unknown as ClusterObjects, 0).mayRunOverride;
+    };
+    assert.deepEqual([atRisk(5), atRisk(6)], [[], ["n1", "n2", "n3"]]);
   });
 });
 

@@ -23,6 +23,7 @@ import { leaseOf } from "./objects.ts";
 import { guestsIn } from "./running.ts";
 import {
   BY_HAND,
+  countedFrom,
   currentMembership,
   type FenceObservations,
   type FenceVerdict,
@@ -43,7 +44,8 @@ export interface ObserverInput {
   readonly resources: readonly HAResource[];
   readonly leases: readonly Lease[];
   readonly quorumOverride: boolean;
-  /** The version of the newest published corosync configuration. */
+  /** Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets them. */
+  readonly mayRunOverride?: readonly string[];
   readonly configVersion?: number | undefined;
   readonly votes: VotesInForce;
   /** What fence devices have confirmed to this leader, by node. */
@@ -71,8 +73,8 @@ export class LeaseObserver {
   /** When a node was last seen as a member, by this replica. */
   readonly #lastMember = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
-  /** Nodes that were heard under a quorum override, and have not yet reported that they run without it. */
-  readonly #overridden = new Set<string>();
+  /** Node -> when it was last seen in `mayRunOverride`. Time before that proves nothing about it. */
+  readonly #overriddenUntil = new Map<string, Milliseconds>();
   #verdict = "";
   readonly #beats = new Map<string, LeaseBeat>();
   /** Node -> when its beat was last seen to go down. */
@@ -100,27 +102,15 @@ export class LeaseObserver {
   look(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
     if (input.quorumOverride) this.#overriddenAt = now;
+    for (const node of input.mayRunOverride ?? []) this.#overriddenUntil.set(node, now);
     if (parameters === undefined) return;
     const { nodes, samples } = samplesOf(input);
     this.#observations = observeLeases(this.#observations, samples, nodes, now, parameters);
     this.#gate = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
-    this.#noteOverride(input, now);
     const { quorate, members, alive, spokeAt } = currentMembership(this.#observations, now, parameters);
     for (const member of members) this.#lastMember.set(member, now);
     this.#lookForReturn(input.leases, spokeAt, now);
     this.#verdict = `${quorate}|${[...members].join()}|${[...alive].join()}|${this.returns.join()}`;
-  }
-
-  /**
-   * A host that is cut off under an override does not hear of its end. Its corosync still expects only the few votes that were ordered. It may
-   * be quorate alone for ever, and then no watchdog resets it.
-   */
-  #noteOverride({ nodes, quorumOverride, configVersion = 0 }: ObserverInput, now: Milliseconds): void {
-    for (const { metadata, status } of nodes) {
-      const { name } = metadata;
-      if (quorumOverride && this.#observations[name]?.changedAt === now) this.#overridden.add(name);
-      if (!quorumOverride && (status?.corosync?.configVersion ?? 0) >= configVersion) this.#overridden.delete(name);
-    }
   }
 
   /** Signs that the store went back in time, one word for each. A later return has other signs. */
@@ -221,7 +211,7 @@ export class LeaseObserver {
         const isMember = members.has(name);
         const { question: _question, ...fence } = this.#fence(node, input, this.#gate, now, isMember);
         const spoke = spokeAt.get(name);
-        const fenceTime = this.#parametersOf(name)?.fenceDelay;
+        const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
         const sight = {
           member: isMember,
           agentAlive: alive.has(name),
@@ -264,7 +254,7 @@ export class LeaseObserver {
 
   #fence(
     node: ClusterNode,
-    { votes, quorumOverride, leases, confirmedOff }: ObserverInput,
+    { votes, quorumOverride, mayRunOverride, leases, confirmedOff }: ObserverInput,
     observations: FenceObservations,
     now: Milliseconds,
     isMember: boolean,
@@ -276,10 +266,11 @@ export class LeaseObserver {
     const confirmed = confirmedOff?.get(name);
     const byDevice = confirmed !== undefined && isStillOff(confirmed, lease, isMember) ? confirmed.by : undefined;
     const device = this.#isSaidOff(node, leases, now) ? BY_HAND : byDevice;
-    if (this.#overridden.has(name) && observations[name]?.released !== true && device === undefined)
+    if (mayRunOverride?.includes(name) && observations[name]?.released !== true && device === undefined)
       return overriddenAway(name);
+    const from = this.#overriddenUntil.get(name);
     const input = {
-      observations,
+      observations: from === undefined ? observations : countedFrom(observations, name, from),
       node: name,
       votes: votes.byNode,
       qdeviceVotes: votes.qdevice,
@@ -298,7 +289,7 @@ export interface Judgement extends FenceVerdict {
 }
 
 function overriddenAway(node: string): FenceVerdict {
-  const why = `node ${node} was last heard under a quorum override, and may be quorate alone since: time cannot prove it off. Bring it back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${node}`;
+  const why = `node ${node} may have loaded a quorum override and has not reported its end, so it may be quorate alone: time cannot prove it off. Bring it back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${node}`;
   return { proven: false, reasons: [why] };
 }
 

@@ -6,6 +6,7 @@ import {
   type ClusterNode,
   type ClusterStatus,
   findCondition,
+  type OverrideRisk,
   type ReplicationJob,
   type RequiredPort,
   STORAGE_IN_USE,
@@ -15,6 +16,7 @@ import { counted } from "../counted.ts";
 import type { Adoption } from "./adoption.ts";
 import { type CorosyncConfig, type FormerNode, formerNodesOf } from "./corosync-config.ts";
 import type { DeafPair } from "./deaf-pairs.ts";
+import { overrideRisk } from "./override-risk.ts";
 import type { Problem } from "./problem.ts";
 import { deviceVotes, qdeviceConnected, qdeviceStatus } from "./qdevice-status.ts";
 import { FIRST_LINK_PORT } from "./render.ts";
@@ -108,6 +110,7 @@ export function clusterStatus(input: ClusterStatusInput): ClusterStatus {
           publishedVotes(cluster, nodes, published),
           input.watchdog,
           formerNodesOf(existing, config).slice(-FORMER_NODES_LIMIT),
+          overrideRisk(existing?.config, published, nodes),
         )),
     nodes: { total: nodes.length, online: online.length, summary: `${online.length}/${nodes.length}` },
     ...(timings?.timings === undefined ? {} : { timings: timings.timings }),
@@ -316,6 +319,7 @@ function configStatus(
   votes: number | undefined,
   watchdog: WatchdogTimeouts,
   formerNodes: readonly FormerNode[],
+  risk: OverrideRisk | undefined,
 ): Pick<ClusterStatus, "config"> {
   const shown = {
     ...(published === undefined
@@ -332,6 +336,7 @@ function configStatus(
     ...(slowest === undefined ? {} : { membershipChangeMilliseconds: slowest }),
     ...(votes === undefined ? {} : { expectedVotes: votes }),
     ...watchdog,
+    ...(risk === undefined ? {} : { overrideRisk: risk }),
     ...(formerNodes.length === 0 ? {} : { formerNodes: [...formerNodes] }),
   };
   return { config: shown };

@@ -121,7 +121,7 @@ class FakeDevice implements WatchdogDevice {
 export class World {
   nowMs = 1_000_000;
   /** What corosync answers, and after what time. */
-  corosync: { quorate: boolean; ringId: string; takesMs: number; inTouch?: boolean } | "silent" = {
+  corosync: { quorate: boolean; ringId: string; takesMs: number; inTouch?: boolean; votes?: number } | "silent" = {
     quorate: true,
     ringId: "1.1",
     takesMs: 20,

@@ -108,9 +108,9 @@ export class KeeperUnit {
     });
     this.#process = process;
     register(process);
-    this.#answer = async ({ op, sentAtMs }) => {
+    this.#answer = async ({ op, ...more }) => {
       if (op === "quorum") return corosync.freshReply();
-      if (op !== "cmap") return keeper.handle(sentAtMs === undefined ? { op } : { op, sentAtMs });
+      if (op !== "cmap") return keeper.handle({ op, ...more });
       if (corosync.reply.state !== "Running") throw new Refused("CorosyncSilent", corosync.reply.message ?? "");
       return { ok: true, ...maps() };
     };

@@ -164,6 +164,16 @@ function observe(
   return { ...read, changedAt: now, begunAt: old.begunAt, saidAfter, renewed, spoke, lacking };
 }
 
+/** The observations for a question about `node`, without its absence and silence before `from`. */
+export function countedFrom(observations: FenceObservations, node: string, from: Milliseconds): FenceObservations {
+  const cut = (seen: Observation): Observation => {
+    const { since = from, until = from } = seen.lacking[node] ?? {};
+    const absence = since < from ? { [node]: { since: Math.min(from, until), until } } : {};
+    return { ...seen, begunAt: Math.max(seen.begunAt, from), lacking: { ...seen.lacking, ...absence } };
+  };
+  return Object.fromEntries(Object.entries(observations).map(([reporter, seen]) => [reporter, cut(seen)]));
+}
+
 /** @returns whether the lease of `input.node` may be taken now, with each reason why not yet (or what proved it). */
 export function fenceGate(input: GateInput, now: Milliseconds, parameters: GateParameters): FenceVerdict {
   if (input.hardwareConfirmed) {

@@ -5,6 +5,7 @@ export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";
 export {
   BY_HAND,
+  countedFrom,
   currentMembership,
   type FenceObservations,
   fenceGate,
