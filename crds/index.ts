@@ -7,6 +7,7 @@ import type {
   Cluster,
   ClusterNode,
   Guest,
+  GuestImage,
   HAGroup,
   HAPolicy,
   HAResource,
@@ -113,6 +114,7 @@ export const API_VERSION = "quorate.dev/v1alpha1";
 export const CLUSTERS: ResourceType<Cluster> = namespaced("Cluster", "clusters");
 export const CLUSTER_NODES: ResourceType<ClusterNode> = namespaced("ClusterNode", "clusternodes");
 export const GUESTS: ResourceType<Guest> = namespaced("Guest", "guests");
+export const GUEST_IMAGES: ResourceType<GuestImage> = namespaced("GuestImage", "guestimages");
 export const HA_RESOURCES: ResourceType<HAResource> = namespaced("HAResource", "haresources");
 export const HA_GROUPS: ResourceType<HAGroup> = namespaced("HAGroup", "hagroups");
 export const HA_RULES: ResourceType<HARule> = namespaced("HARule", "harules");

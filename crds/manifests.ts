@@ -77,6 +77,7 @@ const files = [
   "cluster",
   "clusternode",
   "guest",
+  "guestimage",
   "haresource",
   "hagroup",
   "harule",

@@ -19,6 +19,8 @@ export const MANAGERS = {
   certificates: "quorate-certificates",
   storages: "quorate-storages",
   policies: "quorate-policies",
+  images: "quorate-images",
+  cloudInit: "quorate-cloud-init",
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
@@ -135,6 +137,13 @@ export const WRITERS: readonly Writer[] = [
     sets: [...status("state"), ...conditions("Ready")],
   },
   { kind: "Guest", ...GUEST_AGENT, owns: ["status"] },
+  {
+    kind: "GuestImage",
+    manager: MANAGERS.images,
+    who: "images controller",
+    owns: [...status("observedGeneration", "digest", "summary"), ...conditions("Ready")],
+  },
+  { kind: "GuestImage", manager: AGENT, who: "each agent, the entry of its node", owns: status("nodes") },
   {
     kind: "HAResource",
     ...CRM,
