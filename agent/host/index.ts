@@ -32,3 +32,4 @@ export {
   unitBlocks,
   unitState,
 } from "./systemd.ts";
+export { connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";

@@ -1,0 +1,32 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import { connectNoFollow, type Host, readEndNoFollow } from "../../host/index.ts";
+import type { ConsoleAccess } from "../console-access.ts";
+import { runtimeFolder } from "../names.ts";
+
+/** The size of the whole runtime folder. A sparse file may claim more. */
+const LOG_BYTES = 1024 * 1024;
+
+/** The serial console, the screen and the console's log of QEMU machines. Their folder belongs to QEMU's user, so no link in it is followed. */
+export function machineConsole(host: Host): ConsoleAccess {
+  return {
+    async connect(guest, kind) {
+      const folder = host.path(runtimeFolder(guest));
+      const socket = await connectNoFollow(folder, kind === "VNC" ? "vnc.sock" : "console.sock");
+      if (socket !== undefined) return socket;
+      const names = await host.folders.list(runtimeFolder(guest));
+      if (kind === "VNC" && names.includes("console.sock") && !names.includes("vnc.sock"))
+        throw new QuorateError(
+          "NotSupported",
+          `guest "${guest.name}" has no screen, because an older release of Quorate started it; stop and start it, or use its serial console`,
+        );
+      throw new QuorateError("NotStarted", `guest "${guest.name}" does not run; start it first`);
+    },
+
+    async log(guest) {
+      const folder = host.path(runtimeFolder(guest));
+      const older = await readEndNoFollow(folder, "console.log.1", LOG_BYTES);
+      const newer = await readEndNoFollow(folder, "console.log", LOG_BYTES);
+      return Buffer.concat([older, newer].filter((part) => part !== undefined));
+    },
+  };
+}
