@@ -54,6 +54,7 @@ format: deps
 generate: deps
 	$(NODE) crds/generate.ts
 	$(NODE) charts/quorate/generate.ts
+	$(NODE) docs/generate.ts
 
 bench: deps
 	$(NODE) bench/run.ts

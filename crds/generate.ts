@@ -1,6 +1,6 @@
 /**
- * Writes what is made of the schemas, types.ts beside this file and docs/reference/; the table of writers in docs/architecture.md; and what
- * tells of settings that have no effect yet, a table in docs/features.md and admission policies. Run it after each change of a YAML file, of
+ * Writes what is made of the schemas, types.ts beside this file and docs/reference/; the table of writers in docs/reference/writers.md; and what
+ * tells of settings that have no effect yet, a table in docs/limits.md and admission policies. Run it after each change of a YAML file, of
  * writers.ts or of not-yet.ts:
  *
  *     node crds/generate.ts
@@ -12,7 +12,7 @@ import { crdManifests } from "./manifests.ts";
 import { notYetTable, renderNotYetPolicies } from "./not-yet-policies.ts";
 import { renderReference } from "./reference.ts";
 import { renderTypes } from "./typescript.ts";
-import { writersTable } from "./writers-table.ts";
+import { writersPage } from "./writers-table.ts";
 
 const root = join(import.meta.dirname, "..");
 
@@ -22,12 +22,9 @@ export async function generatedFiles(): Promise<Map<string, string>> {
   const files = new Map([["crds/types.ts", await renderTypes(manifests)]]);
   for (const [name, text] of renderReference(manifests)) files.set(`docs/reference/${name}`, text);
   files.set("crds/admission/not-yet.yaml", renderNotYetPolicies());
-  const tables = [
-    { page: "docs/architecture.md", source: "crds/writers.ts", table: writersTable() },
-    { page: "docs/features.md", source: "crds/not-yet.ts", table: notYetTable() },
-  ];
-  for (const { page, source, table } of tables)
-    files.set(page, withTable(readFileSync(join(root, page), "utf8"), source, table));
+  files.set("docs/reference/writers.md", writersPage());
+  const limits = "docs/limits.md";
+  files.set(limits, withTable(readFileSync(join(root, limits), "utf8"), "crds/not-yet.ts", notYetTable()));
   return files;
 }
 

@@ -34,7 +34,7 @@ test("types.ts and docs/reference are what the YAML files say; if not, run: node
   }
   const pages = readdirSync(join(root, "docs/reference")).map((name) => `docs/reference/${name}`);
   assert.deepEqual(
-    pages.filter((page) => !files.has(page)),
+    pages.filter((page) => !files.has(page) && page !== "docs/reference/reasons.md"),
     [],
     "pages of kinds that are gone",
   );

@@ -1,6 +1,6 @@
 /**
  * The place of the clusters' keys: two Secrets in the namespace in which Quorate is installed, with an entry for each cluster. So people who may
- * read Secrets in a cluster's namespace cannot read them (docs/decisions, "Keys live with the controllers").
+ * read Secrets in a cluster's namespace cannot read them (docs/internals/design-notes.md).
  */
 
 /** The Secret with the corosync key of every cluster, under the cluster's namespace, and `qdeviceEntries`. Agents may read it. */

@@ -1,6 +1,6 @@
 /**
  * The parts of a node's Lease, for agents, controllers and the plugin. It is the agent's lock, heartbeat and membership report in one object
- * (docs/decisions, "A node's Lease is …").
+ * (docs/internals/design-notes.md).
  */
 export function nodeLeaseName(node: string): string {
   return `${PREFIX}${node}`;

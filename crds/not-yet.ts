@@ -1,6 +1,6 @@
 /**
  * What the API declares and this version does not act on. Who sets it is warned when the object is written: the warning, the table of
- * docs/features.md and the policies are made of this list, which grows shorter with each feature.
+ * docs/limits.md and the policies are made of this list, which grows shorter with each feature.
  */
 export interface NotYet {
   readonly kind: "Guest" | "Migration";

@@ -137,7 +137,7 @@ async function up(_words: string[], values: Values): Promise<void> {
     await Installed.install(lab, { progress: (line) => process.stderr.write(`${line}\n`) });
   }
   console.log(await describeLab(lab));
-  if (values.installed) console.log("\nQuorate is installed. Go on with docs/create-a-cluster.md");
+  if (values.installed) console.log("\nQuorate is installed. Go on with docs/cluster.md");
 }
 
 async function status(_words: string[], values: Values): Promise<void> {

@@ -51,7 +51,7 @@ function oneCluster(
   if (first === undefined)
     throw new QuorateError(
       "NothingToAdopt",
-      `no agent of namespace "${namespace}" reports a corosync cluster that others made and named; apply a ClusterNode for one of its hosts, and let its agent run there (docs/adopt-a-corosync-cluster.md)`,
+      `no agent of namespace "${namespace}" reports a corosync cluster that others made and named; apply a ClusterNode for one of its hosts, and let its agent run there (docs/import-corosync.md)`,
     );
   const { cluster } = first;
   const odd = others.find((other) => JSON.stringify(other.cluster) !== JSON.stringify(cluster));

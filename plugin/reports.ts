@@ -13,7 +13,7 @@ import { concerns, isBad, outOfDate } from "./attention.ts";
 import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
 
 /**
- * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/kubectl-quorate.md describes it.
+ * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/cli.md describes it.
  * What is missing is not known, or there is none. Scripts rely on these fields: add some, but never rename one.
  */
 export interface StatusReport {

@@ -110,7 +110,7 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
   if (resource === undefined && named(facts.view.nodes, source) === undefined)
     return failed(
       "SourceRemoved",
-      `${source} has no ClusterNode any more, so nobody can confirm that it is off; bind "${name}" to another node by hand, and put it under HA (docs/lose-a-node.md)`,
+      `${source} has no ClusterNode any more, so nobody can confirm that it is off; bind "${name}" to another node by hand, and put it under HA (docs/failover.md)`,
     );
   const accepted = waits(
     "Accepted",

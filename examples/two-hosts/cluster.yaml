@@ -1,5 +1,5 @@
 # Two hosts. Neither is a majority of two, so a third vote comes from outside: from the corosync-qnetd that the chart runs with qnetd.enabled=true,
-# on a Kubernetes node that is no host of a cluster. See docs/two-hosts.md.
+# on a Kubernetes node that is no host of a cluster. See docs/cluster.md.
 apiVersion: v1
 kind: Namespace
 metadata:

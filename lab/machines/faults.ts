@@ -38,7 +38,7 @@ export const FAULTS: readonly Fault[] = [
   },
 ];
 
-/** What W has beyond the time-out (docs/fencing.md). */
+/** What W has beyond the time-out (docs/internals/fencing-protocol.md). */
 const GRANULARITY_MS = 250;
 
 /** From the fault to the reset, at most. Undefined: nothing resets the host. */

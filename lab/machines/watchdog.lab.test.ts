@@ -16,7 +16,7 @@ const skip = (LONG ? whyNoMachine() : "takes some minutes; make test-long plays 
 const TOKEN_MS = 3000;
 /** It counts in steps of two seconds. */
 const COARSE: Watchdog = { module: "ib700wdt", device: "/dev/watchdog", timeoutSeconds: 5, replaces: "i6300esb" };
-/** Of the inequality in docs/fencing.md. */
+/** Of the inequality in docs/internals/fencing-protocol.md. */
 const GUARD_MS = 500;
 /** So long nothing must happen where no reset is expected. */
 const QUIET_MS = 20_000;

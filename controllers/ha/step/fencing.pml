@@ -2,7 +2,7 @@
  * The fencing protocol, for spin. `make model` checks it; fencing-model.test.ts also checks that each broken variant is caught.
  *
  * One node A runs the only copy of a guest. B stands for the majority: it stays quorate and can run the guest. The CRM may
- * give the guest to B only under the rules of docs/fencing-rules.md. A step of the main loop is one tick of real time. In each
+ * give the guest to B only under the rules of docs/internals/fencing-protocol.md. A step of the main loop is one tick of real time. In each
  * tick the environment may do one thing (cut, heal, freeze, kill, restart ...), then every part moves once, in an order in
  * which the later ones see the earlier ones of the same tick or of the last, as chosen at random.
  *
