@@ -1,6 +1,7 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
 # node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints.
+# Of a GuestImage, it writes its node's entry.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -38,6 +39,8 @@ spec:
       expression: >-
         variables.kind == 'clusternodes' ? string(oldObject.metadata.name) :
         variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
+        variables.kind == 'consolesessions' ? string(oldObject.spec.nodeName) :
+        variables.kind == 'guestimages' ? variables.node :
         variables.kind == 'guests' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'haresources' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind in ['replicationjobs', 'migrations'] ? string(oldObject.?status.?sourceNodeName.orValue('')) : ''
@@ -46,6 +49,7 @@ spec:
       expression: >-
         {'clusternodes': ['observedGeneration', 'state', 'lastTransitionTime', 'nodeId', 'votes', 'links', 'fence'],
         'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid'],
+        'guestimages': ['observedGeneration', 'digest', 'summary', 'conditions'],
         'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
         'migrations': ['sourceNodeName', 'observedGeneration']}
@@ -76,7 +80,8 @@ spec:
         request.namespace + '"'
     - expression: >-
         !variables.ours || variables.writesStatus ||
-        (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node)
+        (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||
+        (variables.kind == 'consolesessions' && request.operation == 'DELETE' && variables.owner == variables.node)
       reason: Forbidden
       messageExpression: >-
         'the agent of node "' + variables.node + '" may write the status of ' + variables.kind + ' only, not ' + request.operation + ' them'
@@ -104,6 +109,12 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'the agent of node "' + variables.node + '" may not say that the guest "' + request.name + '" is on another node'
+    - expression: >-
+        !variables.writesStatus || variables.kind != 'guestimages' ||
+        object.?status.?nodes.orValue([]).filter(n, n.name != variables.node) == oldObject.?status.?nodes.orValue([]).filter(n, n.name != variables.node)
+      reason: Forbidden
+      messageExpression: >-
+        'the agent of node "' + variables.node + '" may write only its own entry in status.nodes of GuestImage "' + request.name + '"'
     - expression: >-
         variables.ours || (request.operation != 'DELETE' && object.metadata.name == variables.lease)
       reason: Forbidden

@@ -13,10 +13,10 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "agent") | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, haresources, migrations, replicationjobs]
+    resources: [clusters, clusternodes, guests, guestimages, haresources, migrations, replicationjobs]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
-    resources: [clusternodes/status, guests/status, haresources/status, replicationjobs/status, recoverypoints/status]
+    resources: [clusternodes/status, guests/status, guestimages/status, haresources/status, replicationjobs/status, recoverypoints/status]
     verbs: [patch]
   # One for each branch that is kept on its host.
   - apiGroups: [quorate.dev]
@@ -62,7 +62,8 @@ subjects:
   # Agents on hosts that are no Kubernetes nodes sign in with certificates as quorate:agent:<namespace>:<node>.
   - {kind: Group, name: "quorate:agents", apiGroup: rbac.authorization.k8s.io}
 ---
-# The corosync keys, which are in one Secret so that this can name it: agents read no other Secret.
+# The corosync keys, which are in one Secret so that this can name it. For the Secrets and ConfigMaps that guests name, the controllers
+# keep the Role quorate-cloud-init in each cluster's namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

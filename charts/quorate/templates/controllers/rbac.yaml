@@ -13,14 +13,14 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "controllers") | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
+    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
     verbs: [get, list, watch]
   # Finalizers, and annotations such as the vmids that were ever used.
   - apiGroups: [quorate.dev]
     resources: [clusters, clusternodes, guests, replicationjobs]
     verbs: [patch]
   - apiGroups: [quorate.dev]
-    resources: [clusters/status, clusternodes/status, guests/status, haresources/status, hagroups/status, harules/status, replicationjobs/status, replicationpolicies/status, hapolicies/status, migrations/status]
+    resources: [clusters/status, clusternodes/status, guests/status, guestimages/status, haresources/status, hagroups/status, harules/status, replicationjobs/status, replicationpolicies/status, hapolicies/status, migrations/status]
     verbs: [patch]
   # What policies make for their guests.
   - apiGroups: [quorate.dev]
@@ -62,6 +62,16 @@ rules:
     resources: [secrets]
     resourceNames: [{{ include "quorate.corosyncKeys" . }}]
     verbs: [get]
+  # Lets agents read the Secrets and ConfigMaps that guests name. The controllers cannot read those, so they need escalate and bind. Policy
+  # quorate-cloud-init-role says what this Role may grant, to whom, and where. Server-side apply creates it by name.
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [roles]
+    resourceNames: [quorate-cloud-init]
+    verbs: [get, create, patch, delete, escalate, bind]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [rolebindings]
+    resourceNames: [quorate-cloud-init]
+    verbs: [get, create, patch, delete]
   # Certificates of agents: approved and signed for the node the requesting token is bound to.
   - apiGroups: [certificates.k8s.io]
     resources: [certificatesigningrequests]

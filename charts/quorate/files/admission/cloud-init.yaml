@@ -1,0 +1,116 @@
+# Made from crds/ by charts/quorate/generate.ts; edit it there.
+# What a Guest names for cloud-init ends up in the machine, where its owner reads it. So only somebody who may read a Secret or ConfigMap
+# may name it. References that the Guest has already are not checked again: others can still edit it.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-cloud-init-references
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [quorate.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [guests]
+  matchConditions:
+    - name: with-cloud-init
+      expression: object.?spec.?machine.?cloudInit.hasValue()
+  variables:
+    - name: now
+      expression: dyn(object.spec.machine.cloudInit)
+    - name: before
+      expression: "oldObject == null ? dyn({}) : dyn(oldObject).?spec.?machine.?cloudInit.orValue({})"
+    - name: added
+      expression: >-
+        ['password', 'userData', 'networkData'].filter(f, f in variables.now && !(f in variables.before && variables.before[f] ==
+        variables.now[f])).map(f, variables.now[f])
+    - name: secrets
+      expression: variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName))
+    - name: own
+      expression: >-
+        variables.secrets.filter(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
+        'quorate-qnetd', 'quorate-ca'])
+    # One expression may ask the authorizer twice at most, so each field has its own.
+    - name: mayReadFirst
+      expression: >-
+        variables.added.size() < 1 || authorizer.group('').resource(has(variables.added[0].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
+        has(variables.added[0].secretName) ? variables.added[0].secretName : variables.added[0].configMapName).check('get').allowed()
+    - name: mayReadSecond
+      expression: >-
+        variables.added.size() < 2 || authorizer.group('').resource(has(variables.added[1].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
+        has(variables.added[1].secretName) ? variables.added[1].secretName : variables.added[1].configMapName).check('get').allowed()
+    - name: mayReadThird
+      expression: >-
+        variables.added.size() < 3 || authorizer.group('').resource(has(variables.added[2].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
+        has(variables.added[2].secretName) ? variables.added[2].secretName : variables.added[2].configMapName).check('get').allowed()
+    - name: unreadable
+      expression: "!variables.mayReadFirst ? 0 : !variables.mayReadSecond ? 1 : !variables.mayReadThird ? 2 : -1"
+  validations:
+    - expression: variables.own.size() == 0
+      reason: Forbidden
+      messageExpression: >-
+        'Secret "' + variables.own[0] + '" holds keys or passwords of Quorate, and no machine gets them; put the data for cloud-init into a Secret of their own'
+    - expression: variables.unreadable < 0
+      reason: Forbidden
+      messageExpression: >-
+        'Guest "' + object.metadata.name + '" names ' + (has(variables.added[variables.unreadable].secretName) ? 'Secret "' +
+        variables.added[variables.unreadable].secretName : 'ConfigMap "' + variables.added[variables.unreadable].configMapName) +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-cloud-init-references
+spec:
+  policyName: quorate-cloud-init-references
+  validationActions: [Deny]
+---
+# The controllers may escalate and bind the Role quorate-cloud-init. With that alone, a stolen token could give itself any right in any
+# namespace. So the Role grants only "get" of Secrets and ConfigMaps by name, only to agents, and only in a namespace that the binding below finds a Cluster in.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: quorate-cloud-init-role
+spec:
+  failurePolicy: Fail
+  paramKind: {apiVersion: quorate.dev/v1alpha1, kind: Cluster}
+  matchConstraints:
+    # Without a Cluster, the binding refuses before any match condition is looked at. So it must match nobody else's roles.
+    resourceRules:
+      - apiGroups: [rbac.authorization.k8s.io]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [roles, rolebindings]
+        resourceNames: [quorate-cloud-init]
+  variables:
+    - name: written
+      expression: dyn(object)
+  validations:
+    - expression: >-
+        request.resource.resource != 'roles' || !has(variables.written.rules) || variables.written.rules == null || variables.written.rules.all(r,
+        r.apiGroups == [''] && r.verbs == ['get'] && r.resources in [['secrets'], ['configmaps']] && has(r.resourceNames) &&
+        r.resourceNames.size() > 0 && !r.resourceNames.exists(name, name == '' || (r.resources == ['secrets'] && name in ['quorate-authorities', 'quorate-qnetd'])))
+      reason: Forbidden
+      message: >-
+        the Role quorate-cloud-init grants only "get" of the Secrets and ConfigMaps that guests name; the controllers of Quorate keep it, so give
+        a Role of your own another name
+    - expression: >-
+        request.resource.resource != 'rolebindings' || (variables.written.roleRef.kind == 'Role' && variables.written.roleRef.name == 'quorate-cloud-init' &&
+        variables.written.?subjects.orValue([]).all(s, s.kind == 'User' ? s.name.startsWith('quorate:agent:' + request.namespace + ':') :
+        s.kind == 'ServiceAccount' && 'system:serviceaccount:' + s.?namespace.orValue('') + ':' + s.name == 'system:serviceaccount:quorate:quorate-agent'))
+      reason: Forbidden
+      message: >-
+        the RoleBinding quorate-cloud-init gives the Role of that name to the agents of this cluster only; the controllers of Quorate keep it, so
+        give a RoleBinding of your own another name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: quorate-cloud-init-role
+spec:
+  policyName: quorate-cloud-init-role
+  validationActions: [Deny]
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Deny
