@@ -41,7 +41,7 @@ async function demo(): Promise<void> {
     await tearDown(name);
   }
   const lab = await step("three hosts and a control plane (built and installed where missing)", () =>
-    labUp({ hosts: 3, name, services: isPair, onReset: { reboot: false, delaySeconds: 0 }, progress }),
+    labUp({ hosts: 3, name, services: isPair, prebuilt: true, onReset: { reboot: false, delaySeconds: 0 }, progress }),
   );
   const kubectl = `kubectl --kubeconfig ${lab.kubeconfig}`;
   const installed = await step("build the image, helm install quorate charts/quorate", () =>

@@ -6,7 +6,7 @@ import { buildImage } from "../image/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { LabCgroups } from "./cgroups.ts";
 import type { CutOptions, LabHost } from "./host.ts";
-import { Installed, PLAIN_CLUSTERS } from "./installed/index.ts";
+import { applyPlainClusters, Installed } from "./installed/index.ts";
 import { findLab, openLab } from "./lab.ts";
 import { insidePrefix } from "./namespace.ts";
 import { type AgentMode, layout, listLabs } from "./state.ts";
@@ -129,9 +129,10 @@ async function up(_words: string[], values: Values): Promise<void> {
     name: values.name,
     agent,
     services: values.services,
+    prebuilt: true,
     onReset: policy(values["on-reset"], values),
   });
-  if (!values.installed) await lab.kubectl(["apply", "-f", PLAIN_CLUSTERS]);
+  if (!values.installed) await applyPlainClusters(lab);
   else {
     process.stderr.write("installing Quorate on them\n");
     await Installed.install(lab, { progress: (line) => process.stderr.write(`${line}\n`) });

@@ -55,20 +55,18 @@ export async function ensureDebianRoot(progress: Progress, more: readonly string
     progress(`building the hosts' Debian (${SUITE}, ${recipe.packages.length} packages and what they need), once`);
     const unfinished = `${root}.building`;
     rmSync(unfinished, { recursive: true, force: true });
-    await build(unfinished, recipe, progress);
+    await build(unfinished, recipe);
     renameSync(unfinished, root);
   });
   return root;
 }
 
-async function build(folder: string, recipe: Recipe, progress: Progress): Promise<void> {
-  const began = Date.now();
-  await bootstrapDebian(folder, recipe.packages, progress);
+async function build(folder: string, recipe: Recipe): Promise<void> {
+  await bootstrapDebian(folder, recipe.packages);
   for (const unit of recipe.disabled) {
     for (const link of globSync(`etc/systemd/system/*.wants/${unit}`, { cwd: folder })) rmSync(join(folder, link));
   }
   for (const file of REMOVED) rmSync(join(folder, file));
-  progress(`built the hosts' Debian in ${Math.round((Date.now() - began) / 1000)} s`);
 }
 
 /**
@@ -79,12 +77,8 @@ async function build(folder: string, recipe: Recipe, progress: Progress): Promis
 export async function bootstrapDebian(
   folder: string,
   packages: readonly string[],
-  progress: Progress,
   components: readonly string[] = [],
 ): Promise<void> {
-  const onLine = (line: string) => {
-    if (line.startsWith("I: ")) progress(`  ${line.slice(3)}`);
-  };
   const options = [
     "--mode=root",
     "--variant=minbase",
@@ -96,7 +90,7 @@ export async function bootstrapDebian(
   ];
   const input = (await aptSources()).map((source) => [source, ...components].join(" ")).join("\n");
   try {
-    await run(["mmdebstrap", ...options, SUITE, folder, "-"], { input, timeoutMs: BUILD_TIMEOUT_MS, onLine });
+    await run(["mmdebstrap", ...options, SUITE, folder, "-"], { input, timeoutMs: BUILD_TIMEOUT_MS });
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     const said = lastLines(error instanceof Error ? error.message : String(error), 8);

@@ -2,7 +2,14 @@ import { mkdirSync } from "node:fs";
 import { toolNames } from "../kube/testing/control-plane/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { cacheFolder, ensureBinaries, type Progress, withLock } from "../tools/index.ts";
+import {
+  cacheFolder,
+  ensureBinaries,
+  type Progress,
+  preferCondaForge,
+  type ToolName,
+  withLock,
+} from "../tools/index.ts";
 import { LabCgroups } from "./cgroups.ts";
 import { powerOn, writeContainer } from "./container.ts";
 import { ensureDebianRoot } from "./debian-root.ts";
@@ -34,6 +41,8 @@ export interface LabOptions {
   onReset?: OnReset;
   /** Debian packages of the hosts, beside those that all labs have. Nobody starts their services [none]. */
   packages?: readonly string[];
+  /** Programs that are not in the cache come from conda-forge where that is possible. Not for tests: its Kubernetes is older [no]. */
+  prebuilt?: boolean;
   /** Told what happens [standard error]. */
   progress?: Progress;
 }
@@ -52,6 +61,7 @@ export async function labUp(options: LabOptions): Promise<Lab> {
   const record = newRecord(options);
   requireLab();
   await ensureHostPackages(progress);
+  if (options.prebuilt === true) await preferCondaForge(programsOf(record), progress);
   const parts = await ensureParts(record, options.packages, progress);
   const onWait = (holder: number) => progress(`process ${holder} works on lab "${record.name}"; waiting for it`);
   return withLock(`${cacheFolder("labs")}/${record.name}.lock`, onWait, async () => {
@@ -78,12 +88,16 @@ function newRecord(options: LabOptions): LabRecord {
   return { name, hosts, agent, services, createdAt: new Date().toISOString() };
 }
 
+function programsOf(record: LabRecord): ToolName[] {
+  return [...toolNames(true), ...hostPrograms(record), "helm"];
+}
+
 async function ensureParts(
   record: LabRecord,
   packages: readonly string[] | undefined,
   progress: Progress,
 ): Promise<HostParts & { watchdog: string }> {
-  const programs = await ensureBinaries([...toolNames(true), ...hostPrograms(record), "helm"], progress);
+  const programs = await ensureBinaries(programsOf(record), progress);
   return {
     programs,
     watchdog: await ensureGoProgram("watchdog", progress),

@@ -17,6 +17,7 @@ import { systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { ensureBinaries } from "../../tools/index.ts";
 import { type Lab, type LabHost, waitFor } from "../index.ts";
+import { applyPlainClusters } from "./plain-clusters.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -48,7 +49,7 @@ export class Installed {
       buildImage({ progress, tag: `quorate/quorate:lab-${Date.now().toString(36)}` }),
     ]);
     if (helm === undefined) throw new QuorateError("NoHelm", "helm could not be built");
-    await lab.kubectl(["apply", "-f", PLAIN_CLUSTERS]);
+    await applyPlainClusters(lab);
     await lab.loadImage(image.archive);
     const repository = image.name.slice(0, image.name.lastIndexOf(":"));
     const tag = image.name.slice(image.name.lastIndexOf(":") + 1);

@@ -85,7 +85,7 @@ export async function ensureMachineImages(progress: Progress): Promise<MachineIm
         ...{ kernel: join(out, "vmlinux"), initrd: join(out, "initrd") },
       });
       const root = join(work, "root");
-      await bootstrapDebian(root, PACKAGES, progress, CONTRIB);
+      await bootstrapDebian(root, PACKAGES, CONTRIB);
       await addModules(unpacked, root, progress);
       configure(root);
       await makeDisk(root, join(out, "disk.raw"), DISK_BYTES);

@@ -17,7 +17,7 @@ export async function ensureZfsModules(version: string, progress: Progress): Pro
   progress(`building ZFS for Linux ${version}, once`);
   const work = mkdtempSync(`${folder}.building-`);
   try {
-    await bootstrapDebian(join(work, "root"), [`linux-headers-${version}`, "zfs-dkms"], progress, CONTRIB);
+    await bootstrapDebian(join(work, "root"), [`linux-headers-${version}`, "zfs-dkms"], CONTRIB);
     cpSync(join(work, "root/lib/modules", version, "updates/dkms"), join(work, "out"), { recursive: true });
     renameSync(join(work, "out"), folder);
   } finally {
