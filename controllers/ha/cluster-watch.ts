@@ -77,15 +77,24 @@ export function observerInput({ cluster, nodes, resources, leases }: ClusterObje
   const { quorumOverride } = cluster.spec;
   const shown = cluster.status?.conditions?.find((each) => each.type === "QuorumOverridden")?.status === "True";
   const active = quorumOverride !== undefined && Date.parse(quorumOverride.expirationTime) > wallMs;
-  const configVersion = cluster.status?.config?.version;
   return {
     nodes,
     resources,
     leases,
     quorumOverride: active || shown,
-    configVersion,
+    mayRunOverride: mayRunOverride(cluster, nodes),
     votes: votesInForce(cluster, nodes),
   };
+}
+
+/** After two changes of the spec that the status does not show yet, an override may have come and gone without a record. */
+function mayRunOverride(
+  { metadata, status }: ClusterObjects["cluster"],
+  nodes: ClusterObjects["nodes"],
+): readonly string[] {
+  const { generation = 0 } = metadata;
+  if (generation - (status?.observedGeneration ?? generation) >= 2) return nodes.map((node) => node.metadata.name);
+  return status?.config?.overrideRisk?.nodeNames ?? [];
 }
 
 /** The timings of single nodes, where a host says that it may live on for longer. */
