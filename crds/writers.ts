@@ -8,6 +8,7 @@ import {
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
   UNSELECTED_ANNOTATION,
+  RESERVED_VMIDS_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 
@@ -84,7 +85,7 @@ export const WRITERS: readonly Writer[] = [
     ],
     sets: [annotation(USED_VMIDS_ANNOTATION)],
   },
-  { kind: "Cluster", ...GUESTS, owns: [], sets: [annotation(USED_VMIDS_ANNOTATION)] },
+  { kind: "Cluster", ...GUESTS, owns: [], sets: [annotation(USED_VMIDS_ANNOTATION), annotation(RESERVED_VMIDS_ANNOTATION)] },
   {
     kind: "Cluster",
     ...CRM,
