@@ -67,6 +67,31 @@ describe("btrfs", { skip }, () => {
     assert.equal(await sh("ls /run/there/.quorate-staging"), "");
   });
 
+  it("lets a machine's user reach its disk, also on a copy, and nothing else of the volume", async () => {
+    const { root } = await made(on, 149);
+    const first = await snapshot(on.here, root, 1);
+    await carry(on, root, { to: first });
+    const opens = (user: number, file: string) =>
+      sh(`setpriv --reuid ${user} --regid ${user} --clear-groups head -c 1 ${file}`).then(
+        () => true,
+        () => false,
+      );
+    for (const storage of [on.here, on.there]) {
+      const { path } = await storage.activate(root, root.guest);
+      await sh(`chown 4000 ${path}`);
+      const others = ["volume.json", `versions/${first.name}`].map((name) => path.replace("live/disk.raw", name));
+      assert.deepEqual([await opens(4000, path), await opens(4001, path)], [true, false]);
+      assert.equal(await sh(`stat -c %a ${others[0]} ${others[1]}/..`), "600\n700");
+    }
+  });
+
+  it("is not opened with O_DIRECT as a Directory either", async () => {
+    const directory = openStorage(on.host, { name: "plain", type: "Directory", path: "/run/here" });
+    const { root } = await made({ ...on, here: directory }, 150);
+    assert.equal((await directory.activate(root, root.guest)).direct, false);
+    await sh("rm -r /run/here/vm-150-root");
+  });
+
   it("refuses a disk that leads to a file of the host", async () => {
     const { root, path } = await made(on, 142);
     await sh(`ln -sf /etc/shadow ${path}`);

@@ -1,3 +1,4 @@
+import { chmod } from "node:fs/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable } from "../disk-file.ts";
@@ -66,9 +67,15 @@ export class BtrfsStorage implements StorageDriver {
     const path = `${volume.live}/${DISK_FILE}`;
     if (!(await host.folders.isThere(path)))
       throw new QuorateError("DataMissing", `${volume.path} is there, but not ${path}`);
+    if (!(await isWritable(host, path)))
+      throw new QuorateError(
+        "NotWritable",
+        `${path} cannot be written; btrfs turns read-only after an error, see dmesg`,
+      );
+    // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by their own modes.
+    await chmod(host.path(volume.path), 0o711);
     // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
-    if (await isWritable(host, path)) return { path, direct: false };
-    throw new QuorateError("NotWritable", `${path} cannot be written; btrfs turns read-only after an error, see dmesg`);
+    return { path, direct: false };
   }
 
   async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
