@@ -93,14 +93,27 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
 
 /** Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are thrown. */
 export async function fileSize(host: Host, path: string): Promise<number | undefined> {
-  const { stdout, stderr, exitCode } = await host.run("stat", ["-L", "-c", "%s %F", "--", path], {
+  const [, bytes] = /^(\d+) regular/.exec((await askAboutFile(host, "stat", ["-L", "-c", "%s %F"], path)) ?? "") ?? [];
+  return bytes === undefined ? undefined : Number(bytes);
+}
+
+/**
+ * What a program prints about a file, or nothing when there is no such file. Unlike a system call, a program can be given up when a share or a
+ * suspended pool does not answer. @throws QuorateError FileNotReadable, CommandTimeout
+ */
+export async function askAboutFile(
+  host: Host,
+  program: string,
+  options: readonly string[],
+  path: string,
+): Promise<string | undefined> {
+  const { stdout, stderr, exitCode } = await host.run(program, [...options, "--", path], {
     timeoutMs: TIMEOUT_MS,
     exitCodes: [0, 1],
   });
-  if (exitCode !== 0 && !/No such file or directory|Not a directory/.test(stderr))
-    throw new QuorateError("FileNotReadable", `${path}: ${stderr.trim()}`);
-  const [, bytes] = /^(\d+) regular/.exec(stdout) ?? [];
-  return bytes === undefined ? undefined : Number(bytes);
+  if (exitCode === 0) return stdout;
+  if (/No such file or directory|Not a directory/.test(stderr)) return undefined;
+  throw new QuorateError("FileNotReadable", `${path}: ${stderr.trim()}`);
 }
 
 /** Whether root on the host can write the file now: false on a read-only file system. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -119,4 +120,24 @@ test("a path that is none is refused", () => {
       JSON.stringify(path),
     );
   }
+});
+
+test("an image may be a symbolic link, in a folder that is one", async () => {
+  mkdirSync(join(folder, "real"));
+  writeFileSync(join(folder, "real/v2.raw"), "system");
+  symlinkSync("v2.raw", join(folder, "real/latest.raw"));
+  symlinkSync("gone.raw", join(folder, "real/broken.raw"));
+  symlinkSync(join(folder, "real"), join(folder, "images"));
+  const make = (name: string) =>
+    storage.ensureVolume({ vmid: 160, volume: "root" }, { sizeBytes: MIB, image: join(folder, "images", name) });
+  await assert.rejects(make("broken.raw"), { reason: "ImageMissing" });
+  assert.equal(readFileSync((await make("latest.raw")).path, "latin1").slice(0, 6), "system");
+});
+
+test("O_DIRECT is used where a direct read works, except on btrfs and ZFS", async () => {
+  const id = { vmid: 161, volume: "root" };
+  const { path } = await storage.ensureVolume(id, { sizeBytes: MIB });
+  const reads = spawnSync("dd", [`if=${path}`, "of=/dev/null", "count=0", "iflag=direct"]).status === 0;
+  const type = spawnSync("stat", ["-f", "-c", "%T", path], { encoding: "utf8" }).stdout.trim();
+  assert.equal((await storage.activate(id)).direct, reads && !["btrfs", "zfs"].includes(type));
 });

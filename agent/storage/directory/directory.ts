@@ -1,6 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
+import { askAboutFile, DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
@@ -13,6 +13,9 @@ const GUEST_FILE = "guest.uid";
 /**
  * Volumes as directories below a path. It has no snapshots and is not replicated: it is for a file system that all
  * nodes share, or for guests that may stay where they are.
+ *
+ * A system call on a share whose server is gone never returns, and would stop the agent. So each operation begins with a program, which can be
+ * ended at a timeout. The agent itself touches only what such a program has just reached.
  */
 export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";
@@ -38,7 +41,7 @@ export class DirectoryStorage implements StorageDriver {
     // This guest never had a disk, so this one belongs to another guest.
     if (unsaid && (await this.#exists(id)))
       throw otherGuest(directory, "holds a disk without the uid of a Guest object", this.#adopt(id, options.guest));
-    await this.#host.run("mkdir", ["-p", "-m", "0700", "--", directory], { timeoutMs: TIMEOUT_MS });
+    await this.#host.folders.make(directory, 0o700);
     if (unsaid) await this.#say(id, options.guest);
     return { path: await ensureDiskFile(this.#host, directory, options) };
   }
@@ -117,7 +120,10 @@ export class DirectoryStorage implements StorageDriver {
   }
 
   async #said(id: VolumeId): Promise<string | undefined> {
-    return (await this.#host.readFile(`${this.#directory(id)}/${GUEST_FILE}`))?.toString().trim() || undefined;
+    return (
+      (await askAboutFile(this.#host, "head", ["-c", "4096"], `${this.#directory(id)}/${GUEST_FILE}`))?.trim() ||
+      undefined
+    );
   }
 
   async #say(id: VolumeId, guest: string | undefined): Promise<void> {
