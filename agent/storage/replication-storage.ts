@@ -139,6 +139,9 @@ export interface ReplicationStorage {
    */
   remove(id: VolumeId, job: JobId): Promise<void>;
 
+  /** How far the stream of a resume token has come. Equal for two tokens if no progress lies between them. Absent: the token itself says so. */
+  positionOf?(token: string): string;
+
   /** Translates the failure of a sending or receiving command into an error with one of our reasons. */
   failure(error: QuorateError): QuorateError;
 }

@@ -42,6 +42,8 @@ export interface ZfsFeatures {
   readonly atomicSnapshots: boolean;
   /** `zfs receive -u -s`, the `written` and `encryption` properties and `zfs set` of several properties at once. */
   readonly openZfs: boolean;
+  /** The property `direct`: the tools and the loaded module are both of OpenZFS 2.3 or later. */
+  readonly directIo: boolean;
 }
 
 /** Properties of one dataset or snapshot: value, and whether it was set right there or came there with a stream. */
@@ -215,6 +217,12 @@ export class ZfsCli {
     return (await this.numbers(pool, "used", "available")).reduce((sum, bytes) => sum + bytes, 0);
   }
 
+  /** Where the values of these properties come from, in their order: `default`, `local`, `inherited from …`. */
+  async sources(dataset: string, ...names: string[]): Promise<string[]> {
+    const { stdout } = await this.#run(["get", "-H", "-o", "source", names.join(","), dataset], QUERY_TIMEOUT_MS);
+    return stdout.trim().split("\n");
+  }
+
   /** The values of numeric properties, in their order. */
   async numbers(dataset: string, ...names: string[]): Promise<number[]> {
     const { stdout } = await this.#run(["get", "-H", "-p", "-o", "value", names.join(","), dataset], QUERY_TIMEOUT_MS);
@@ -222,9 +230,12 @@ export class ZfsCli {
   }
 
   async #detect(): Promise<ZfsFeatures> {
-    const { stderr, exitCode } = await this.#run(["version"], QUERY_TIMEOUT_MS, [0, 2]);
-    if (exitCode === 0) return { atomicSnapshots: true, openZfs: true };
-    if (stderr.includes("unrecognized command")) return { atomicSnapshots: false, openZfs: false };
+    const { stdout, stderr, exitCode } = await this.#run(["version"], QUERY_TIMEOUT_MS, [0, 2]);
+    const releases = [...stdout.matchAll(/^zfs-(?:kmod-)?v?(\d+)\.(\d+)/gm)];
+    const directIo =
+      releases.length === 2 && releases.every(([, major, minor]) => Number(major) * 100 + Number(minor) >= 203);
+    if (exitCode === 0) return { atomicSnapshots: true, openZfs: true, directIo };
+    if (stderr.includes("unrecognized command")) return { atomicSnapshots: false, openZfs: false, directIo: false };
     throw new QuorateError("StorageFailed", `zfs version: ${stderr.slice(0, 200)}`);
   }
 
@@ -291,6 +302,7 @@ const FAILURES: readonly Failure[] = [
     reason: "Locked",
     next: "a branch that was kept goes on from it; destroy or promote that first",
   },
+  { printed: /being held/i, reason: "Locked", next: "somebody else has a hold on it" },
   {
     printed: BUSY,
     reason: "Locked",
@@ -310,6 +322,17 @@ const FAILURES: readonly Failure[] = [
     printed: /invalid backup stream|incomplete stream|checksum mismatch|stream is corrupt/i,
     reason: "StreamBroken",
     next: "the stream ended early; the next run sends again",
+  },
+  {
+    printed: /I\/O is currently suspended/i,
+    reason: "StorageFailed",
+    next: "the pool has lost disks; see zpool status, and run zpool clear when they are back",
+  },
+  {
+    // The second is how the C library words a checksum error of ZFS.
+    printed: /input\/output error|invalid exchange|I\/O error/i,
+    reason: "StorageFailed",
+    next: "the pool cannot read or write some data; zpool status -v names them",
   },
 ];
 

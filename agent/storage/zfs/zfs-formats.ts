@@ -34,7 +34,7 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
           "NoMountpoint",
           `dataset ${dataset} has mountpoint ${mountpoint}; set one that is inherited on the dataset of its storage`,
         );
-      if (access === "Writable") await zfs.set(dataset, own, inUse);
+      if (access === "Writable") await zfs.set(dataset, own, { ...inUse, ...(await tuning(zfs, dataset)) });
       // Userland ZFS does not heed the property readonly when it mounts.
       if (own.get("mounted")?.value !== "yes")
         await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", "ro"] : []), dataset);
@@ -45,6 +45,20 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
       if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
       await zfs.set(dataset, own, atRest);
     },
+  };
+}
+
+/**
+ * What a dataset still lacks to hold a disk file. Streams and clones carry no properties, so this is asked whenever a disk is opened.
+ * A write of a guest makes a whole record to store and to replicate, 128 KiB by default. A file keeps the record size that it was made with.
+ * Direct I/O bypasses the ARC, and fails when the guest changes a buffer during the write.
+ */
+async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
+  const { directIo } = await zfs.features();
+  const [recordsize, direct = "local"] = await zfs.sources(dataset, "recordsize", ...(directIo ? ["direct"] : []));
+  return {
+    ...(recordsize === "default" ? { recordsize: "16K" } : {}),
+    ...(direct === "local" ? {} : { direct: "disabled" }),
   };
 }
 

@@ -10,7 +10,7 @@ import { markCommands } from "./zfs-marks.ts";
 import { datasetOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
-import { checkedToken, dropPartial } from "./zfs-resume.ts";
+import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
 import { versionsOf } from "./zfs-state.ts";
 
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
@@ -54,6 +54,10 @@ export class ZfsReplication implements ReplicationStorage {
       return { command: "zfs", args: ["send", "-t", checkedToken(resumeToken, snapshot, step)] };
     const base = from === undefined ? [] : ["-i", `${from.isCursor ? "#" : "@"}${checkedSnapshot(from.name)}`];
     return { command: "zfs", args: ["send", ...(form === undefined ? [] : SEND_FLAGS[form]), ...base, snapshot] };
+  }
+
+  positionOf(token: string): string {
+    return positionOf(token);
   }
 
   receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {

@@ -42,6 +42,12 @@ export function checkedToken(token: string, snapshot: string, { from, to, form }
   throw new QuorateError("StreamRefused", `the target's resume token is not one of this stream of ${snapshot}`);
 }
 
+/** See `ReplicationStorage.positionOf`. The token also counts the bytes that came, and those grow with each attempt. */
+export function positionOf(token: string): string {
+  const fields = fieldsOf(token);
+  return fields === undefined ? token : ["toguid", "object", "offset"].map((name) => fields.get(name)).join();
+}
+
 function tokenOf(properties: Properties | undefined): string | undefined {
   const token = properties?.get("receive_resume_token")?.value;
   return token === "-" ? undefined : token;

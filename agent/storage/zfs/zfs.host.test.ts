@@ -42,6 +42,27 @@ test("a volume is made once, sparse, and is never made again over its data", { s
   assert.equal(await sh(`stat -c %s ${path}`), String(64 * MIB));
 });
 
+test("a small write makes a small difference, unless the storage has a record size of its own", { skip }, async (t) => {
+  await zfs.zfs("create", "-o", "recordsize=128K", "tank/large");
+  const differences = [];
+  for (const dataset of ["tank/guests", "tank/large"]) {
+    const volume = `${dataset}/vm-150-root`;
+    const { path } = await openStorage(zfs.host, { name: "tank", type: "ZFS", dataset }).ensureVolume(
+      { vmid: 150, volume: "root" },
+      { sizeBytes: 4 * MIB },
+    );
+    await sh(`dd if=/dev/urandom of=${path} bs=1M count=4 conv=notrunc,fsync && zfs snapshot ${volume}@a`);
+    await sh(
+      `for i in $(seq 0 15); do dd if=/dev/urandom of=${path} bs=4K count=1 seek=$((i * 64)) conv=notrunc,fsync; done`,
+    );
+    differences.push(Number(await sh(`zfs snapshot ${volume}@b && zfs send -i @a ${volume}@b | wc -c`)));
+    await zfs.zfs("destroy", "-r", volume);
+  }
+  t.diagnostic(`16 writes of 4 KiB: ${differences.join(" and ")} bytes`);
+  const [small = 0, large = 0] = differences;
+  assert.ok(small > 16 * 16_384 && small < 32 * 16_384 && large > 16 * 131_072, differences.join());
+});
+
 test("a volume is filled from an image and has the size that was asked for", { skip }, async () => {
   await sh("mkdir -p /run/images; head -c 3M /dev/urandom > /run/images/debian.raw");
   const id = { vmid: 101, volume: "root" };

@@ -236,6 +236,51 @@ test("failures of ZFS get the reason a user can act on", () => {
   assert.equal(reason("destination 'tank/x' exists\nmust specify -F to overwrite it"), "NameTaken");
   assert.equal(reason("cannot receive: invalid backup stream"), "StreamBroken");
   assert.equal(reason("The ZFS modules are not loaded."), "StorageMissing");
+  assert.equal(
+    reason("cannot destroy snapshot tank/x@a: it's being held. Run 'zfs holds -r tank/x@a' to see holders."),
+    "Locked",
+  );
+  const unreadable = replication.failure(
+    new QuorateError("CommandFailed", "warning: cannot send 'tank/x@a': Input/output error"),
+  );
+  assert.equal(unreadable.reason, "StorageFailed");
+  assert.match(unreadable.message, /zpool status -v/);
+});
+
+test("only a dataset that does not exist is to be created", async () => {
+  for (const [stderr, reason, message] of [
+    ["cannot open 'tank/guests': dataset does not exist", "StorageMissing", /create it/],
+    ["cannot open 'tank': pool I/O is currently suspended", "StorageFailed", /suspended.*zpool status/],
+    ["The ZFS modules are not loaded.", "StorageMissing", /install and start ZFS on this host$/],
+    ["something else", "StorageFailed", /something else; see zpool status$/],
+  ] as const) {
+    using host = openZfs().on(["zfs", "list"], { exitCode: 1, stderr });
+    await assert.rejects(openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" }).list(), {
+      reason,
+      message,
+    });
+  }
+});
+
+test("direct I/O is disabled where tools and module know it, unless it was set on the dataset", async () => {
+  for (const [tools, module, source, isSet] of [
+    ["2.3.2", "2.3.2", "default", true],
+    ["2.10.0", "2.4.1", "inherited from tank", true],
+    ["2.3.2", "2.3.2", "local", false],
+    ["2.3.2", "2.1.11", "default", false],
+    ["2.2.7", "2.2.7", "default", false],
+  ] as const) {
+    using host = openZfs()
+      .on(["zfs", "version"], `zfs-${tools}-1\nzfs-kmod-${module}-1\n`)
+      .on(["zfs", "get"], get([mountpoint("/srv/web1", "local")]))
+      .on(["zfs", "get", "-H", "-o", "source"], (args) =>
+        args.includes("recordsize") ? "local\n" : `local\n${source}\n`,
+      )
+      .on(["stat"], "512 regular file\n")
+      .on(["dd"], "");
+    await openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" }).activate(root);
+    assert.equal(host.commands.join().includes("direct=disabled"), isSet, `${tools} on ${module}, ${source}`);
+  }
 });
 
 test("what is busy for a moment is tried again on userland ZFS, and refused at once on kernel ZFS", async () => {

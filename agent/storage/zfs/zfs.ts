@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { ClusterStorage } from "../../../crds/index.ts";
-import { QuorateError } from "../../../lib/errors.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
@@ -265,6 +265,12 @@ export class ZfsStorage implements StorageDriver {
     try {
       await this.#zfs.datasets(this.#dataset, 0);
     } catch (error) {
+      const { reason, message } = classify(error);
+      if (!/dataset does not exist|no such pool/i.test(message)) {
+        const isKnown = reason === "StorageMissing" || reason === "StorageFailed";
+        const said = `storage "${this.name}": ${message}${isKnown ? "" : "; see zpool status"}`;
+        throw new QuorateError(isKnown ? reason : "StorageFailed", said, { cause: error });
+      }
       throw new QuorateError(
         "StorageMissing",
         `storage "${this.name}": dataset ${this.#dataset} is not on this host; create it, or list the nodes that have it in the Cluster`,
