@@ -98,6 +98,18 @@ describe("a stream that was cut", kernelZfs, () => {
     await same();
   });
 
+  test("gives way to a newer snapshot when it ends at the same place each time", async () => {
+    await cutRun();
+    const { host } = lab.n1.machine;
+    // The first record of a resumed stream is the last one that the target has.
+    const spawn: typeof host.spawn = (command, args, options) =>
+      args.includes("-t")
+        ? host.spawn("sh", ["-c", `"$@" | head -c 24000`, "-", command, ...args], options)
+        : host.spawn(command, args, options);
+    assert.match(succeeded(await run({ host: { ...host, spawn } })).log.join(), /is left out/);
+    await same();
+  });
+
   test("is not resumed with the token of another guest's volume", async () => {
     await cutRun();
     const token = (await onTarget())?.partial?.token ?? assert.fail();
@@ -112,7 +124,7 @@ describe("a stream that was cut", kernelZfs, () => {
       );
     assert.match(
       succeeded(await run({ target })).log.join(),
-      /begins anew: the target's resume token is not one of this stream/,
+      /is left out: the target's resume token is not one of this stream/,
     );
     await same();
   });

@@ -26,12 +26,15 @@ export type VolumePlan =
        * nodes.
        */
       readonly via: readonly Version[];
+      /** The first of `via` is there only because the target has a part of it. Nobody needs it. */
+      readonly resumes?: true;
     }
   | {
       readonly kind: "incremental";
       /** The base: the newest version that both sides have, as listed on the source. */
       readonly base: Version;
       readonly via: readonly Version[];
+      readonly resumes?: true;
       /**
        * What to do with data that the target has after the base. `RollBack`: they are remains of a failed run, and are removed. `Branch`: they
        * belong to a history that ended when the guest was recovered from an older copy. They are kept beside the copy. `BranchIfWritten`: the same for
@@ -101,7 +104,7 @@ export function planVolume(
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
   const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : neededBy(source, others);
-  if (!target.exists) return { kind: "full", via: withResumed(wanted, source, target) };
+  if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
   if (target.versions.length === 0) {
     return conflict(
       "NameTaken",
@@ -131,7 +134,7 @@ export function planVolume(
     return conflict("TargetModified", `${target.writtenBytes} bytes were written to the target after ${base.name}`);
   }
   const via = wanted.filter(({ order }) => order > base.order);
-  return { kind: "incremental", base, via: withResumed(via, source, target, base), beyond };
+  return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
 }
 
 /** The newest version of the target from which the source can send a difference. A version is better than its cursor. */
@@ -140,10 +143,16 @@ function baseOf({ versions, cursors = [] }: VolumeState, target: VolumeState): V
 }
 
 /** Puts the version first that the target has a part of, unless an older one must arrive before it. */
-function withResumed(via: Version[], source: VolumeState, { partial }: VolumeState, base?: Version): Version[] {
+function withResumed(
+  via: Version[],
+  source: VolumeState,
+  { partial }: VolumeState,
+  base?: Version,
+): { via: Version[]; resumes?: true } {
   const cut = source.versions.find(({ id, job }) => id === partial?.to && job !== undefined);
-  if (cut === undefined || partial?.from !== base?.id || (base !== undefined && cut.order <= base.order)) return via;
-  return via.every(({ order }) => order > cut.order) ? [cut, ...via] : via;
+  if (cut === undefined || partial?.from !== base?.id || (base !== undefined && cut.order <= base.order))
+    return { via };
+  return via.every(({ order }) => order > cut.order) ? { via: [cut, ...via], resumes: true } : { via };
 }
 
 export function bothCan(ability: Ability, ...sides: readonly VolumeState[]): boolean {

@@ -42,7 +42,7 @@ interface PlannedVolume {
 /** With these reasons, a storage refuses a difference onto data that came after its base. */
 const HAS_MORE: readonly string[] = ["TargetModified", "Diverged"];
 /** With these, a resumed stream may have failed because it was resumed. */
-const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed"];
+const NOT_RESUMED: readonly string[] = ["StreamRefused", "StreamBroken", "CommandFailed", "StorageFailed"];
 
 /** One volume in a run. The methods are the steps of the run, in this order. */
 export class VolumeRun {
@@ -105,9 +105,9 @@ export class VolumeRun {
   }
 
   /** Brings the target to that version. */
-  async send(): Promise<Sent> {
+  async send(steps = this.#begun().steps): Promise<Sent> {
     const { request, parts, clock } = this.#context;
-    const { newest, now, steps } = this.#begun();
+    const { newest, now } = this.#begun();
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
     for (const [i, step] of steps.entries()) {
@@ -115,18 +115,21 @@ export class VolumeRun {
       const stream = (how: Step) => this.#stream(how, marks, meter);
       // The tool that made it must not remove it while it is the only common one.
       if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
-      bytes += await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
+      const sent = await (i === 0 ? this.#sendFirst(step, stream) : stream(step));
+      if (sent === "Skipped") return this.send(withoutFirst(steps));
+      bytes += sent;
       const before = steps[i - 1];
       if (before?.isForeign) await this.storage.release(this.ref, request.job, [before.to.name]);
     }
-    const { kind, via } = this.plan;
+    const { kind } = this.plan;
+    const via = steps.slice(0, -1).map(({ to }) => to);
     this.#say(`${bytes} bytes sent${via.length === 0 ? "" : `, ${namesOf(via)} with it`}${this.#doneWithout()}`);
     return { volume: this.ref.volume, kind, id: newest.id, bytes, createdAt: newest.createdAt };
   }
 
   /** The first stream meets whatever the target has after the base. */
-  async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number> {
-    const { request, parts } = this.#context;
+  async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number | "Skipped"> {
+    const { request } = this.#context;
     const { target, plan } = this.#planned;
     const { resumeToken, ...anew } = step;
     await this.#takeBack();
@@ -148,10 +151,20 @@ export class VolumeRun {
         await this.#branchOff(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
       // A stream that came further is resumed again.
-      else if ((await parts.target.describe([this.ref]))[0]?.partial?.token !== resumeToken) throw error;
-      else this.#say(`it cannot be resumed, and begins anew: ${message}`);
+      else if (!(await this.#isStuckAt(resumeToken))) throw error;
+      else if (plan.resumes) {
+        // The snapshot may be unreadable for good, and later ones sound.
+        this.#say(`${step.to.name} cannot be resumed, and is left out: ${message}`);
+        return "Skipped";
+      } else this.#say(`it cannot be resumed, and begins anew: ${message}`);
       return stream(anew);
     }
+  }
+
+  async #isStuckAt(token: string): Promise<boolean> {
+    const [now] = await this.#context.parts.target.describe([this.ref]);
+    const position = (of: string) => this.storage.positionOf?.(of) ?? of;
+    return now?.partial !== undefined && position(now.partial.token) === position(token);
   }
 
   async #takeBack(): Promise<void> {
@@ -263,6 +276,13 @@ export class VolumeRun {
   #say(sentence: string): void {
     this.#context.log.add(`${this.ref.volume}: ${sentence}`);
   }
+}
+
+/** The second stream begins where the first would have. */
+function withoutFirst([first, second, ...rest]: readonly Step[]): Step[] {
+  if (second === undefined) return [];
+  const { from: _, ...step } = second;
+  return [first?.from === undefined ? step : { ...step, from: first.from }, ...rest];
 }
 
 function namesOf(versions: readonly Pick<Version, "name">[]): string {
