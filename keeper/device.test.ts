@@ -132,6 +132,56 @@ describe("a device that is only a file", () => {
     assert.equal(watchdogDevice(join(folder, "watchdog"), sysfs).facts().identity, "i6300ESB timer");
   });
 
+  /** Answers the requests of linux/watchdog.h by their numbers. */
+  function driver(identity: string, values: { timeout: number; pretimeout: number }, fixed = false) {
+    return (_fd: number, request: number, argument: Buffer) => {
+      const number = request & 0xff;
+      if (number === 0) argument.write(identity, 8);
+      if (number === 6) values.timeout = argument.readInt32LE();
+      if (number === 7) argument.writeInt32LE(values.timeout);
+      if (number === 8 && !fixed) values.pretimeout = argument.readInt32LE();
+      if (number === 9) argument.writeInt32LE(values.pretimeout);
+      return true;
+    };
+  }
+
+  test("a pretimeout is turned off, and one that stays is known", async () => {
+    for (const fixed of [false, true])
+      await written(() => {
+        const open = watchdogDevice(fifo, sysfs, driver("HPE", { timeout: 30, pretimeout: 9 }, fixed)).open();
+        assert.deepEqual([open.setTimeout(10), open.facts().pretimeoutSeconds], [10, fixed ? 9 : undefined]);
+        open.abandon();
+      });
+  });
+
+  test("the IPMI driver has a magic close, and its module's parameters stand for sysfs", async () => {
+    const parameters = join(folder, "module/ipmi_watchdog/parameters");
+    mkdirSync(parameters, { recursive: true });
+    await written(() => {
+      const device = watchdogDevice(
+        fifo,
+        join(folder, "class/watchdog"),
+        driver("IPMI", { timeout: 10, pretimeout: 0 }),
+      );
+      const open = device.open();
+      assert.equal(open.facts().resets, false, "an action that is not known");
+      for (const [action, nowayout] of [
+        ["reset", "N"],
+        ["none", "Y"],
+      ]) {
+        writeFileSync(join(parameters, "action"), `${action}\n`);
+        writeFileSync(join(parameters, "nowayout"), `${nowayout}\n`);
+        assert.deepEqual(open.facts(), {
+          identity: "IPMI",
+          magicClose: true,
+          resets: action === "reset",
+          nowayout: nowayout === "Y",
+        });
+      }
+      open.abandon();
+    });
+  });
+
   test("ioctl reaches the kernel, and its refusal comes back by name", () => {
     const fd = openSync("/dev/null", "r");
     try {

@@ -1,5 +1,5 @@
 import { closeSync, constants, openSync, readFileSync, realpathSync, writeSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ioctl } from "./libc.ts";
 
@@ -17,6 +17,10 @@ export interface WatchdogDevice {
 export interface WatchdogFacts {
   identity?: string | undefined;
   timeoutSeconds?: number | undefined;
+  /** So long before the timeout the driver raises an alarm, at which the kernel may panic. Absent: it has none. */
+  pretimeoutSeconds?: number | undefined;
+  /** False: the driver is set up to do nothing when the timeout is over. */
+  resets?: boolean | undefined;
   nowayout?: boolean | undefined;
   /** The letter V before closing disarms, and closing without it does not. */
   magicClose?: boolean | undefined;
@@ -26,7 +30,7 @@ export interface WatchdogFacts {
 export interface OpenWatchdog {
   readonly fd: number;
   facts(): WatchdogFacts;
-  /** Asks for a time-out and returns what the device says it has now; undefined when it does not say. */
+  /** Turns the pretimeout off, asks for a time-out and returns what the device says it has now; undefined when it does not say. */
   setTimeout(seconds: number): number | undefined;
   /** @throws Error */
   pet(): void;
@@ -42,30 +46,46 @@ export interface OpenWatchdog {
 const GETSUPPORT = 0x80285700;
 const SETTIMEOUT = 0xc0045706;
 const GETTIMEOUT = 0x80045707;
+const SETPRETIMEOUT = 0xc0045708;
+const GETPRETIMEOUT = 0x80045709;
 const OPTION_MAGICCLOSE = 0x0100;
 const CLOSE_LIMIT_MS = 2000;
 
+/** Sends a request to the open device. False when it does not support that. Other problems show at the next pet. */
+type Control = (fd: number, request: number, argument: Buffer) => boolean;
+
 /** @param sysfs /sys/class/watchdog */
-export function watchdogDevice(path: string, sysfs: string): WatchdogDevice {
+export function watchdogDevice(path: string, sysfs: string, control: Control = tryIoctl): WatchdogDevice {
   const facts = () => sysfsFacts(`${sysfs}/${sysfsName(path)}`);
+  const ipmi = join(sysfs, "../../module/ipmi_watchdog/parameters");
+  // The IPMI driver has no folder among the watchdogs. The first one there is of another device.
+  const adopt = (fd: number) =>
+    openWatchdog(fd, control, () => (supported(fd, control).identity === "IPMI" ? ipmiFacts(ipmi) : facts()));
   return {
     facts,
     // Not blocking: a FIFO in place of a device must not stop the keeper.
-    open: () => openWatchdog(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK), facts),
-    adopt: (fd) => openWatchdog(fd, facts),
+    open: () => adopt(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK)),
+    adopt,
   };
 }
 
-function openWatchdog(fd: number, sysfs: () => WatchdogFacts): OpenWatchdog {
+function openWatchdog(fd: number, control: Control, sysfs: () => WatchdogFacts): OpenWatchdog {
+  const ask = (request: number, number = 0) => {
+    const value = Buffer.alloc(4);
+    value.writeInt32LE(number);
+    return control(fd, request, value) ? value.readInt32LE() : undefined;
+  };
   return {
     fd,
-    facts: () => ({ ...sysfs(), ...supported(fd) }),
+    facts() {
+      const pretimeoutSeconds = ask(GETPRETIMEOUT);
+      return { ...sysfs(), ...supported(fd, control), ...(pretimeoutSeconds ? { pretimeoutSeconds } : {}) };
+    },
     setTimeout(seconds) {
-      const value = Buffer.alloc(4);
-      value.writeInt32LE(seconds);
-      tryIoctl(fd, SETTIMEOUT, value);
-      const readBack = Buffer.alloc(4);
-      return tryIoctl(fd, GETTIMEOUT, readBack) ? readBack.readInt32LE() : sysfs().timeoutSeconds;
+      // hpwdt panics 9 s before its timeout by default, which would be one second after a pet.
+      if (ask(GETPRETIMEOUT)) ask(SETPRETIMEOUT, 0);
+      ask(SETTIMEOUT, seconds);
+      return ask(GETTIMEOUT) ?? sysfs().timeoutSeconds;
     },
     pet: () => {
       writeSync(fd, ".");
@@ -85,18 +105,14 @@ function openWatchdog(fd: number, sysfs: () => WatchdogFacts): OpenWatchdog {
 }
 
 /** The device's own answer counts more than sysfs. */
-function supported(fd: number): WatchdogFacts {
+function supported(fd: number, control: Control): WatchdogFacts {
   const info = Buffer.alloc(40);
-  if (!tryIoctl(fd, GETSUPPORT, info)) return {};
-  const identity = info.subarray(8, 40);
-  const end = identity.indexOf(0);
-  return {
-    identity: identity.toString("latin1", 0, end === -1 ? 32 : end),
-    magicClose: (info.readUInt32LE(0) & OPTION_MAGICCLOSE) !== 0,
-  };
+  if (!control(fd, GETSUPPORT, info)) return {};
+  const [identity] = info.toString("latin1", 8).split("\0");
+  // The IPMI driver has the magic close, and announces no options at all.
+  return { identity, magicClose: identity === "IPMI" || (info.readUInt32LE(0) & OPTION_MAGICCLOSE) !== 0 };
 }
 
-/** False when the device does not support this. Other problems show at the next pet. */
 function tryIoctl(fd: number, request: number, argument: Buffer): boolean {
   try {
     ioctl(fd, request, argument);
@@ -117,14 +133,23 @@ function sysfsName(path: string): string {
   return name === "watchdog" ? "watchdog0" : name;
 }
 
-function sysfsFacts(folder: string): WatchdogFacts {
-  const read = (name: string) => {
-    try {
-      return readFileSync(`${folder}/${name}`, "utf8").trim();
-    } catch {
-      return undefined;
-    }
+function attribute(folder: string, name: string): string | undefined {
+  try {
+    return readFileSync(`${folder}/${name}`, "utf8").trim();
+  } catch {
+    return undefined;
+  }
+}
+
+function ipmiFacts(parameters: string): WatchdogFacts {
+  return {
+    nowayout: attribute(parameters, "nowayout") === "Y",
+    resets: ["reset", "power_cycle", "power_off"].includes(attribute(parameters, "action") ?? ""),
   };
+}
+
+function sysfsFacts(folder: string): WatchdogFacts {
+  const read = (name: string) => attribute(folder, name);
   const [identity, timeout, nowayout, options, state] = ["identity", "timeout", "nowayout", "options", "state"].map(
     read,
   );

@@ -177,6 +177,8 @@ describe("arm", () => {
     ],
     ["a time-out that cannot be read", "WatchdogTimeoutUnknown", (w: World) => (w.device.granted = () => undefined)],
     ["a time-out too short for a healthy host", "WatchdogTimeoutTooShort", (w: World) => (w.device.granted = () => 2)],
+    ["a pretimeout that stays", "WatchdogTimeoutTooShort", (w: World) => (w.device.supports.pretimeoutSeconds = 9)],
+    ["a driver that takes no action", "WatchdogDoesNotReset", (w: World) => (w.device.supports.resets = false)],
     [
       "a driver that disarms when the keeper dies",
       "WatchdogStopsOnClose",

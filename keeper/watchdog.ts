@@ -79,7 +79,7 @@ export class Watchdog {
     // An IB700 counts in steps of two seconds, and does not say so.
     const step = this.facts().identity?.startsWith("IB700") === true ? 2 : 1;
     this.#timeoutSeconds = granted === undefined ? undefined : step * Math.ceil(granted / step);
-    this.#unfitness = unfitness(this.#config, this.#timeoutSeconds, this.facts().magicClose);
+    this.#unfitness = unfitness(this.#config, this.#timeoutSeconds, this.facts());
   }
 
   /** @throws Error */
@@ -135,7 +135,7 @@ export class Watchdog {
 function unfitness(
   config: KeeperConfig,
   actual: number | undefined,
-  magicClose: boolean | undefined,
+  { magicClose, pretimeoutSeconds = 0, resets }: WatchdogFacts,
 ): Refused | undefined {
   const { device, timeoutSeconds: asked } = config;
   if (actual === undefined) {
@@ -150,10 +150,18 @@ function unfitness(
       `${device} has a time-out of ${actual} s and does not take ${asked} s; fencing waits no longer than that: set the Cluster's spec.ha.watchdogTimeoutSeconds to ${actual}`,
     );
   }
-  if (actual * 1000 < shortestUsableTimeoutMs(config)) {
+  if ((actual - pretimeoutSeconds) * 1000 < shortestUsableTimeoutMs(config)) {
+    const early =
+      pretimeoutSeconds === 0 ? "" : `, and a pretimeout ${pretimeoutSeconds} s before it that cannot be turned off`;
     return new Refused(
       "WatchdogTimeoutTooShort",
-      `${device} has a time-out of ${actual} s; a healthy host needs up to ${shortestUsableTimeoutMs(config)} ms from pet to pet`,
+      `${device} has a time-out of ${actual} s${early}; a healthy host needs up to ${shortestUsableTimeoutMs(config)} ms from pet to pet`,
+    );
+  }
+  if (resets === false) {
+    return new Refused(
+      "WatchdogDoesNotReset",
+      `${device} would not reset this host; load ipmi_watchdog with action=reset, or use another watchdog`,
     );
   }
   if (magicClose !== true) {

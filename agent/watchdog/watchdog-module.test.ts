@@ -96,3 +96,14 @@ test("a softdog that is told not to reset the host is refused; one that is loade
     await host.writeFileAtomic(path, before, { mode: 0o644 });
   }
 });
+
+test("the IPMI driver is loaded only for the one device that it makes", async () => {
+  using host = new FakeHost().on(["modprobe", "ipmi_watchdog"], async () => {
+    await host.writeFileAtomic("/dev/watchdog", "", { mode: 0o600 });
+    return "";
+  });
+  await assert.rejects(ensureWatchdogDevice(host, "/dev/watchdog0", "ipmi_watchdog", virtualClock()), {
+    message: /makes only \/dev\/watchdog: set spec.watchdog.device/,
+  });
+  assert.equal(await ensureWatchdogDevice(host, "/dev/watchdog", "ipmi_watchdog", virtualClock()), true);
+});

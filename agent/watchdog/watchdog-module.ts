@@ -32,6 +32,11 @@ export async function ensureWatchdogDevice(
     );
   await refuseToothless(host, device);
   if (await host.folders.isThere(device)) return false;
+  if (module?.replace("-", "_") === "ipmi_watchdog" && device !== "/dev/watchdog")
+    throw new QuorateError(
+      "WatchdogMissing",
+      `this host has no ${device}, and ipmi_watchdog makes only /dev/watchdog: set spec.watchdog.device of its ClusterNode to that`,
+    );
   const others = (await host.folders.list("/dev")).filter((name) => /^watchdog[0-9]+$/.test(name));
   if (module === undefined && others.length > 0) {
     throw new QuorateError(
