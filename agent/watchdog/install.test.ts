@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -20,6 +21,7 @@ import { CONFIG_PATH, SOCKET_PATH, UNIT_NAME } from "../../keeper/unit.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { type InstallKeeperOptions, installKeeper, removeKeeper } from "./install.ts";
+import { NEEDRESTART_PATH } from "./needrestart.ts";
 
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
 const config = {
@@ -206,7 +208,18 @@ describe("the keeper is installed", () => {
     await removeKeeper(host);
     assert.equal(await host.readFile(UNIT_PATH), undefined);
     assert.equal(await host.readFile(CONFIG_PATH), undefined);
+    assert.equal(await host.readFile(NEEDRESTART_PATH), undefined);
     assert.equal(existsSync(host.path("/opt/quorate")), false);
+  });
+
+  test("needrestart, which reads its configuration as Perl, is told to leave machines and the cluster's own units alone", async () => {
+    await installKeeper(host, options("1.0"));
+    const spared = ["quorate-guest-lab.web1", "quorate-tpm-lab.web1", "quorate-keeper", "corosync", "corosync-qdevice"];
+    const units = [...spared, "quorate-agent", "corosync-notifyd", "ssh"].map((name) => `${name}.service`);
+    const script = `do(shift); die $@ if $@; $o = $nrconf{override_rc};
+      for $unit (@ARGV) { print "$unit\\n" if grep { $unit =~ /$_/ && !$o->{$_} } keys %$o }`;
+    const printed = execFileSync("perl", ["-e", script, host.path(NEEDRESTART_PATH), ...units], { encoding: "utf8" });
+    assert.deepEqual(printed.trim().split("\n"), units.slice(0, spared.length));
   });
 
   test("one that was stopped while armed in this boot stays: nobody knows any more how its watchdog is", async () => {

@@ -23,6 +23,7 @@ import {
   stopUnit,
   unitState,
 } from "../host/index.ts";
+import { exemptFromNeedrestart, NEEDRESTART_PATH } from "./needrestart.ts";
 
 export interface InstallKeeperOptions {
   release: Release;
@@ -75,6 +76,7 @@ export async function installKeeper(
   const command = [...program, "keeper", "--release", release.version];
   const unitText = keeperUnit(command);
 
+  await exemptFromNeedrestart(host);
   const before = { config: await text(host, CONFIG_PATH), unit: await text(host, UNIT_PATH) };
   const isInstalled = before.config === configText && before.unit === unitText && (await host.folders.isThere(folder));
   if (!isBehind && isInstalled && (await isUnitActive(host, UNIT_NAME))) return false;
@@ -125,7 +127,7 @@ async function isAnyOnDisk(host: Host, paths: readonly string[]): Promise<boolea
  */
 export async function removeKeeper(host: Host): Promise<void> {
   const state = await unitState(host, UNIT_NAME);
-  if (state === "unknown") return;
+  if (state === "unknown") return host.removeFile(NEEDRESTART_PATH);
   const armed = state === "inactive" ? await isLeftArmed(host) : (await client(host).status()).armed;
   if (armed) {
     throw new QuorateError(
@@ -135,7 +137,8 @@ export async function removeKeeper(host: Host): Promise<void> {
   }
   await stopUnit(host, UNIT_NAME, { disable: true });
   await removeUnit(host, UNIT_NAME);
-  for (const path of [CONFIG_PATH, STATE_PATH, SOCKET_PATH, `${SOCKET_PATH}.proof`]) await host.removeFile(path);
+  for (const path of [CONFIG_PATH, STATE_PATH, SOCKET_PATH, `${SOCKET_PATH}.proof`, NEEDRESTART_PATH])
+    await host.removeFile(path);
   await host.folders.remove(ROOT);
 }
 
