@@ -5,6 +5,7 @@ import { CorosyncSource } from "./corosync-source.ts";
 import { membershipReport } from "./membership-report.ts";
 import type { Quorum } from "./quorum.ts";
 import { QuorumWatch } from "./quorum-watch.ts";
+import { RoundTrips } from "./round-trips.ts";
 import { type CorosyncStatus, readVersion, statusOf } from "./status.ts";
 
 const STATUS_MS = 5_000;
@@ -17,6 +18,7 @@ export class CorosyncSight {
   readonly #clock: Clock;
   readonly #source: CorosyncSource;
   readonly #watch: QuorumWatch;
+  readonly #roundTrips: RoundTrips;
   #version: string | undefined;
   #status: CorosyncStatus | undefined;
   #statusAt = Number.NEGATIVE_INFINITY;
@@ -25,6 +27,7 @@ export class CorosyncSight {
     this.#host = host;
     this.#clock = clock;
     this.#source = new CorosyncSource(host, clock);
+    this.#roundTrips = new RoundTrips(host, clock);
     this.#watch = new QuorumWatch({ ask: (options) => this.#source.quorum(options), clock, log, onChange });
   }
 
@@ -35,6 +38,7 @@ export class CorosyncSight {
   async stop(): Promise<void> {
     await this.#watch.stop();
     this.#source.close();
+    this.#roundTrips.forget(0);
   }
 
   /** The last answer of corosync, however old. */
@@ -101,7 +105,8 @@ export class CorosyncSight {
     if (quorum.state === "NotInstalled") return { quorum };
     if (changed || this.#version === undefined) this.#version = await readVersion(this.#host, options);
     const maps = quorum.state === "Running" ? await this.#source.maps(options) : undefined;
-    return statusOf(quorum, this.#version, maps);
+    this.#roundTrips.forget();
+    return statusOf(quorum, this.#version, maps, (local, remote) => this.#roundTrips.microseconds(local, remote));
   }
 }
 

@@ -37,7 +37,7 @@ export interface LinkStatus {
 export interface PeerLink {
   nodeId: number;
   connected: boolean;
-  /** Mean round trip of knet's pings; absent before there are enough of them. */
+  /** The measured round trip, or else the mean of knet's pings; absent before there are enough of them. */
   latencyMicroseconds?: number;
   /** How often the link went down since corosync started. */
   downCount: number;
@@ -48,6 +48,9 @@ export interface CorosyncMaps {
   config: Cmap;
   statistics: Cmap;
 }
+
+/** The round trip between two addresses in microseconds, if it is known. */
+type Measure = (local: string, remote: string) => number | undefined;
 
 /** About half a minute of pings: a few slow ones say nothing of the network. */
 const LEAST_SAMPLES = 100;
@@ -89,13 +92,18 @@ export async function readVersion(
 }
 
 /** @param maps from the running corosync; undefined when it does not run or did not answer */
-export function statusOf(quorum: Quorum, version: string | undefined, maps: CorosyncMaps | undefined): CorosyncStatus {
+export function statusOf(
+  quorum: Quorum,
+  version: string | undefined,
+  maps: CorosyncMaps | undefined,
+  measure?: Measure,
+): CorosyncStatus {
   return {
     quorum,
     ...(version === undefined ? {} : { version }),
     ...(quorum.state !== "Running" || maps === undefined
       ? {}
-      : { running: describeRunning(maps.config, maps.statistics, quorum.nodeId) }),
+      : { running: describeRunning(maps.config, maps.statistics, quorum.nodeId, measure) }),
   };
 }
 
@@ -104,6 +112,7 @@ export function describeRunning(
   config: Cmap,
   statistics: Cmap,
   nodeId: number,
+  measure?: Measure,
 ): NonNullable<CorosyncStatus["running"]> {
   const text = (name: string, key: string) => {
     const value = config.get(key);
@@ -125,7 +134,7 @@ export function describeRunning(
     configuredNodes: cmapNodeIds(config),
     ...(names.length === 0 ? {} : { nodeNames: names }),
     memberConfigVersions: memberConfigVersions(config),
-    links: linksOf(config, statistics, nodeId),
+    links: linksOf(config, statistics, nodeId, measure),
   };
 }
 
@@ -146,10 +155,12 @@ function memberConfigVersions(config: Cmap): { nodeId: number; configVersion: nu
   return versions.sort((a, b) => a.nodeId - b.nodeId);
 }
 
-function linksOf(config: Cmap, statistics: Cmap, ownId: number): LinkStatus[] {
-  const own = [...config].find(
-    ([key, value]) => /^nodelist\.node\.\d+\.nodeid$/.test(key) && Number(value) === ownId,
-  )?.[0];
+function linksOf(config: Cmap, statistics: Cmap, ownId: number, measure?: Measure): LinkStatus[] {
+  const entries = new Map(
+    [...config].flatMap(([key, id]) => (/^nodelist\.node\.\d+\.nodeid$/.test(key) ? [[Number(id), key] as const] : [])),
+  );
+  const addressOf = (id: number, link: string) =>
+    config.get(entries.get(id)?.replace(/nodeid$/, `ring${link}_addr`) ?? "");
   const links = new Map<number, LinkStatus>();
   for (const [key, value] of statistics) {
     const [, peer, number] = /^stats\.knet\.node(\d+)\.link(\d+)\.connected$/.exec(key) ?? [];
@@ -157,18 +168,19 @@ function linksOf(config: Cmap, statistics: Cmap, ownId: number): LinkStatus[] {
     const prefix = `stats.knet.node${peer}.link${number}`;
     // A link that is not configured is listed too.
     if (cmapNumber(statistics, `${prefix}.enabled`) === 0) continue;
-    const address = own === undefined ? undefined : config.get(own.replace(/nodeid$/, `ring${number}_addr`));
+    const [address, remote] = [addressOf(ownId, number), addressOf(Number(peer), number)];
     const link = links.get(Number(number)) ?? {
       number: Number(number),
       ...(address === undefined ? {} : { address }),
       peers: [],
     };
     const samples = cmapNumber(statistics, `${prefix}.latency_samples`) ?? 0;
-    const latency = cmapNumber(statistics, `${prefix}.latency_ave`);
+    const mean = samples < LEAST_SAMPLES ? undefined : cmapNumber(statistics, `${prefix}.latency_ave`);
+    const latency = (address === undefined || remote === undefined ? undefined : measure?.(address, remote)) ?? mean;
     link.peers.push({
       nodeId: Number(peer),
       connected: value === "1",
-      ...(samples >= LEAST_SAMPLES && latency !== undefined ? { latencyMicroseconds: latency } : {}),
+      ...(latency === undefined ? {} : { latencyMicroseconds: latency }),
       downCount: cmapNumber(statistics, `${prefix}.down_count`) ?? 0,
     });
     links.set(link.number, link);

@@ -1,7 +1,7 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import type { KeeperLine } from "../../keeper/index.ts";
 import { QuorateError, type Reason, type ReasonHeard } from "../../lib/errors.ts";
-import type { PortEnds, SharedPort } from "./shared-port.ts";
+import type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 import type { SystemdBus } from "./systemd-bus.ts";
 
 /**
@@ -39,6 +39,8 @@ export interface Host {
   readonly hardware?: Hardware | undefined;
   /** Uses a UDP port of the host beside its holder. @throws QuorateError PortNotOpened */
   openPort(ends: PortEnds): SharedPort;
+  /** Pings another host from an address of this one. Absent where the network is simulated. @throws QuorateError PortNotOpened */
+  readonly openEcho?: ((ends: Omit<PortEnds, "port">) => Echo) | undefined;
   /** The host's keeper, if it is not reached over a socket. */
   readonly keeper?: KeeperLine | undefined;
   /** Differs after every reset of the host, for a host that is a container too (where the kernel's boot id stays). */

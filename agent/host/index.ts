@@ -17,7 +17,7 @@ export { type HostLock, takeHostLock } from "./host-lock.ts";
 export { localHost } from "./local-host.ts";
 export { ownRelease, type Release } from "./own-release.ts";
 export { podHost } from "./pod-host.ts";
-export type { PortEnds, SharedPort } from "./shared-port.ts";
+export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";
 export { allowSleep, forbidSleep } from "./sleep-targets.ts";
 export {

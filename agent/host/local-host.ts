@@ -3,7 +3,7 @@ import { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } f
 import { foldersBehind } from "./folders.ts";
 import type { Host } from "./host.ts";
 import { type Prefix, runCommand, spawnCommand } from "./run-command.ts";
-import { openSharedPort } from "./shared-port.ts";
+import { openEcho, openSharedPort } from "./shared-port.ts";
 import { SYSTEMD_SOCKET, SystemdBus } from "./systemd-bus.ts";
 
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
@@ -21,6 +21,7 @@ export function hostBehind(prefix: Prefix, root: string): Host {
     path,
     folders: foldersBehind(path),
     openPort: openSharedPort,
+    openEcho,
     systemd: new SystemdBus(() => path(SYSTEMD_SOCKET)),
     run: (command, args, options) => runCommand(prefix, command, args, options),
     spawn: (command, args, options) => spawnCommand(prefix, command, args, options),

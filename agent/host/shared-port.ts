@@ -1,9 +1,10 @@
+import { randomBytes } from "node:crypto";
 import { isIPv6 } from "node:net";
 import koffi from "koffi";
 import { QuorateError } from "../../lib/errors.ts";
 
-const IPV4 = { family: 2, headerBytes: 20, level: 0, mtu: 14 };
-const IPV6 = { family: 10, headerBytes: 40, level: 41, mtu: 24 };
+const IPV4 = { family: 2, headerBytes: 20, level: 0, mtu: 14, icmp: 1, echo: 8, echoReply: 0 };
+const IPV6 = { family: 10, headerBytes: 40, level: 41, mtu: 24, icmp: 58, echo: 128, echoReply: 129 };
 const IPV6_CHECKSUM = 7;
 const RAW = 3;
 const NOT_BLOCKING = 0o4_000;
@@ -66,25 +67,7 @@ export interface SharedPort {
  */
 export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
   const ip = isIPv6(local) ? IPV6 : IPV4;
-  const check = (what: string, result: number) => {
-    if (result >= 0) return;
-    const problem = `UDP ${port} cannot be used from ${local} to ${remote}: ${what}: ${lastError()}`;
-    throw new QuorateError("PortNotOpened", `${problem}; look at the addresses and routes of this host`);
-  };
-  const fd: number = call.socket(ip.family, RAW | NOT_BLOCKING | CLOSED_ON_EXEC, UDP);
-  check("socket", fd);
-  const [from, to] = [socketAddress(local), socketAddress(remote)];
-  const connect = () => check("connect", call.connect(fd, to, to.length));
-  try {
-    if (ip === IPV6) check("setsockopt", call.setsockopt(fd, ip.level, IPV6_CHECKSUM, int32(CHECKSUM_AT), 4));
-    check("bind", call.bind(fd, from, from.length));
-    connect();
-  } catch (error) {
-    call.close(fd);
-    throw error;
-  }
-  // The first question has no answer. It makes the kernel note the times from now on.
-  call.ioctl(fd, READ_TIMESTAMP, Buffer.alloc(16));
+  const { fd, connect, check } = openRaw(`UDP ${port}`, UDP, { local, remote });
   const header = udpHeader(port);
   return {
     get mostBytes() {
@@ -98,12 +81,76 @@ export function openSharedPort({ local, remote, port }: PortEnds): SharedPort {
       const packet = Buffer.concat([header, data]);
       call.send(fd, packet, packet.length, 0);
     },
-    receive: () => [...arrivals(fd, ip, port)],
+    receive: () =>
+      [...arrivals(fd, ip)]
+        .filter(
+          ({ data }) => data.length >= UDP_HEADER && data.readUInt16BE(0) === port && data.readUInt16BE(2) === port,
+        )
+        .map(({ data, ageMs }) => ({ data: data.subarray(UDP_HEADER), ageMs })),
     close: () => call.close(fd),
   };
 }
 
-function* arrivals(fd: number, ip: typeof IPV4, port: number): Generator<Arrival> {
+/** Pings of one other host. Its kernel answers, and this one notes when. So neither agent has to be quick. */
+export interface Echo {
+  /** Sends a ping. @returns the round trip of the one before in milliseconds, if it was answered */
+  ping(): number | undefined;
+  close(): void;
+}
+
+/** See `Host.openEcho`. */
+export function openEcho(ends: Omit<PortEnds, "port">): Echo {
+  const ip = isIPv6(ends.local) ? IPV6 : IPV4;
+  const { fd } = openRaw("ICMP", ip.icmp, ends);
+  let last: { readonly id: Buffer; readonly sentAt: number } | undefined;
+  return {
+    ping() {
+      let roundTripMs: number | undefined;
+      for (const { data, ageMs } of arrivals(fd, ip))
+        if (data[0] === ip.echoReply && last?.id.equals(data.subarray(4)))
+          roundTripMs ??= Math.max(0, performance.now() - ageMs - last.sentAt);
+      // Type, code and checksum; then identifier and sequence number, which the answer repeats.
+      const id = randomBytes(4);
+      const packet = Buffer.concat([Buffer.of(ip.echo, 0, 0, 0), id]);
+      // With IPv6, the kernel replaces the checksum.
+      const sum = (ip.echo << 8) + id.readUInt16BE(0) + id.readUInt16BE(2);
+      packet.writeUInt16BE(0xffff - (sum % 0xffff || 0xffff), 2);
+      last = { id, sentAt: performance.now() };
+      call.send(fd, packet, packet.length, 0);
+      return roundTripMs;
+    },
+    close: () => call.close(fd),
+  };
+}
+
+/** A raw socket between the two addresses. @param name of the protocol, for errors */
+function openRaw(name: string, protocol: number, { local, remote }: Omit<PortEnds, "port">) {
+  const ip = isIPv6(local) ? IPV6 : IPV4;
+  const check = (what: string, result: number) => {
+    if (result >= 0) return;
+    const problem = `${name} cannot be used from ${local} to ${remote}: ${what}: ${lastError()}`;
+    throw new QuorateError("PortNotOpened", `${problem}; look at the addresses and routes of this host`);
+  };
+  const [from, to] = [socketAddress(local), socketAddress(remote)];
+  const fd: number = call.socket(ip.family, RAW | NOT_BLOCKING | CLOSED_ON_EXEC, protocol);
+  check("socket", fd);
+  const connect = () => check("connect", call.connect(fd, to, to.length));
+  try {
+    if (ip === IPV6 && protocol === UDP)
+      check("setsockopt", call.setsockopt(fd, ip.level, IPV6_CHECKSUM, int32(CHECKSUM_AT), 4));
+    check("bind", call.bind(fd, from, from.length));
+    connect();
+  } catch (error) {
+    call.close(fd);
+    throw error;
+  }
+  // The first question has no answer. It makes the kernel note the times from now on.
+  call.ioctl(fd, READ_TIMESTAMP, Buffer.alloc(16));
+  return { fd, connect, check };
+}
+
+/** The packets that came, without their IP headers. */
+function* arrivals(fd: number, ip: typeof IPV4): Generator<Arrival> {
   const buffer = Buffer.allocUnsafe(LARGEST_PACKET);
   for (let read = 0; read < MOST_AT_ONCE; read++) {
     const length = Number(call.recv(fd, buffer, buffer.length, 0));
@@ -113,8 +160,7 @@ function* arrivals(fd: number, ip: typeof IPV4, port: number): Generator<Arrival
     const ageMs = ageOfLast(fd);
     // With IPv4 the header of the packet comes first. Its length is counted in words of four bytes.
     const packet = buffer.subarray(ip === IPV4 ? (buffer.readUInt8() & 15) * 4 : 0, length);
-    if (packet.length < UDP_HEADER || packet.readUInt16BE(0) !== port || packet.readUInt16BE(2) !== port) continue;
-    yield { data: Buffer.from(packet.subarray(UDP_HEADER)), ageMs };
+    yield { data: Buffer.from(packet), ageMs };
   }
 }
 
