@@ -14,7 +14,7 @@ export interface DebianPackage {
  * What Node needs to run, a shell with nsenter, authorities, and the words on where it comes from (os-release, licences). And corosync-qnetd, which
  * gives an outside vote, with the tools that write its database of certificates.
  */
-const PACKAGES = [
+export const PACKAGES = [
   "base-files",
   "busybox-static",
   "ca-certificates",
@@ -69,7 +69,9 @@ const LEFT_OUT = [
 export async function resolvePackages(): Promise<DebianPackage[]> {
   let listed: string;
   try {
-    listed = (await execa("apt-get", ["download", "--print-uris", ...PACKAGES], { timeout: 60_000 })).stdout;
+    // Otherwise apt names the strongest hash of the index, which on Ubuntu is SHA-512.
+    const args = ["download", "--print-uris", "-o", "Acquire::ForceHash=SHA256", ...PACKAGES];
+    listed = (await execa("apt-get", args, { timeout: 60_000 })).stdout;
   } catch (error) {
     throw new QuorateError(
       "NoPackages",
