@@ -1,7 +1,7 @@
 /** The ports between the hosts of a cluster, as rules of nftables. Pure. */
 
 import { isIP } from "node:net";
-import type { Cluster, ClusterNode, RequiredPort } from "../crds/index.ts";
+import type { Cluster, ClusterNode, Guest, RequiredPort } from "../crds/index.ts";
 import { familyOf, isInNetwork } from "../lib/networks.ts";
 
 export interface FirewallInput {
@@ -40,6 +40,24 @@ export function firewallRules({ cluster, nodes, rulesOnly }: FirewallInput): str
     ...rules.map((rule) => `    ${rule}`),
     "  }",
     "}",
+  ]);
+}
+
+/**
+ * Rules for the forward chain of the host's own firewall. With `bridge-nf-call-iptables`, which Kubernetes networks set, packets that a bridge only
+ * switches pass that chain too. No table of ours could help: a packet that any table drops is dropped.
+ */
+export function bridgeRules(guests: readonly Guest[]): string {
+  const named = guests.flatMap(({ spec }) => (spec.machine?.networks ?? []).map(({ bridge }) => bridge));
+  const bridges = [...new Set(named)].filter((bridge) => /^\w[\w.-]*$/.test(bridge)).toSorted();
+  if (bridges.length === 0) return "# No guest is plugged into a bridge.\n";
+  return lines([
+    '# What the forward chain of each host must let pass for its guests, by "kubectl quorate firewall --bridges".',
+    ...bridges.map((bridge) => `iifname "${bridge}" oifname "${bridge}" accept`),
+    "# The same with ufw:",
+    ...bridges.map((bridge) => `#   ufw route allow in on ${bridge} out on ${bridge}`),
+    "# With iptables, as beside Docker (and again with ip6tables):",
+    ...bridges.map((bridge) => `#   iptables -I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT`),
   ]);
 }
 
