@@ -14,6 +14,10 @@ const parts: Record<string, Part> = {
     summary: "the watchdog keeper of this host (systemd unit)",
     run: async (a) => (await import("../keeper/main.ts")).main(a),
   },
+  relay: {
+    summary: "joins users and agents for consoles and uploads (Deployment)",
+    run: async (a) => (await import("../relay/main.ts")).main(a),
+  },
   "host-shutdown": {
     summary: "what this host's shutdown waits for (systemd unit)",
     run: async () => (await import("../agent/shutdown/main.ts")).main(),

@@ -6,6 +6,7 @@ import type { ResourceType } from "./resource.ts";
 import type {
   Cluster,
   ClusterNode,
+  ConsoleSession,
   Guest,
   GuestImage,
   HAGroup,
@@ -20,6 +21,7 @@ import type {
 
 export { ADOPT_ANNOTATION, ADOPTED, beginAnew, decidedOf, isAdopted } from "./adoption.ts";
 export { conditionOf, type Finding, findCondition } from "./conditions.ts";
+export { SESSION_LIMIT_MS } from "./console-session.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
 export {
@@ -127,6 +129,7 @@ export const REPLICATION_POLICIES: ResourceType<ReplicationPolicy> = namespaced(
 export const RECOVERY_POINTS: ResourceType<RecoveryPoint> = namespaced("RecoveryPoint", "recoverypoints");
 export const HA_POLICIES: ResourceType<HAPolicy> = namespaced("HAPolicy", "hapolicies");
 export const MIGRATIONS: ResourceType<Migration> = namespaced("Migration", "migrations");
+export const CONSOLE_SESSIONS: ResourceType<ConsoleSession> = namespaced("ConsoleSession", "consolesessions");
 
 function namespaced(
   kind: string,

@@ -86,6 +86,7 @@ const files = [
   "recoverypoint",
   "hapolicy",
   "migration",
+  "consolesession",
 ] as const;
 
 /** All definitions, read and parsed anew with each call. Needs the files of this folder, which the bundle does not hold. */

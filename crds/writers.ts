@@ -22,6 +22,7 @@ export const MANAGERS = {
   policies: "quorate-policies",
   images: "quorate-images",
   cloudInit: "quorate-cloud-init",
+  console: "quorate-console",
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
@@ -197,6 +198,8 @@ export const WRITERS: readonly Writer[] = [
     deletes: true,
   },
   { kind: "Migration", ...CRM, owns: ["status"], deletes: true },
+  { kind: "ConsoleSession", ...OWN_AGENT, owns: ["status"], deletes: true },
+  { kind: "ConsoleSession", manager: MANAGERS.console, who: "console controller", owns: [], deletes: true },
 ];
 
 /**

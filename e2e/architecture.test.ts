@@ -45,6 +45,7 @@ const ROOMS_OF_THE_PROGRAM = [
   "keeper",
   "kube",
   "plugin",
+  "relay",
   "simulator",
   "timeline",
 ];
@@ -84,7 +85,7 @@ describe("the rules of the house", () => {
         /^crds\/index\.ts$/,
         /^lib\/(errors|clock|log|named)\.ts$/,
         /^node:/,
-        /^(@kubernetes\/client-node|js-yaml|prom-client)$/,
+        /^(@kubernetes\/client-node|js-yaml|prom-client|ws)$/,
       ],
       because: "it knows the Kubernetes API, and nothing of what is decided",
     },
@@ -97,6 +98,11 @@ describe("the rules of the house", () => {
       room: "corosync/conf",
       only: [/^corosync\/conf\//, /^lib\/errors\.ts$/],
       because: "a text is read and written the same everywhere",
+    },
+    {
+      room: "relay",
+      only: [/^relay\//, /^kube\/index\.ts$/, /^lib\/(errors|log)\.ts$/, /^node:/, /^ws$/],
+      because: "it carries bytes, and knows no object",
     },
     { room: "timeline", only: [/^timeline\//], because: "it draws what it is given" },
     {
@@ -124,7 +130,7 @@ describe("the rules of the house", () => {
       room: "agent",
       only: [
         /^agent\//,
-        /^(crds|kube|keeper|corosync\/(conf|key))\/index\.ts$/,
+        /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
         /^lib\/(errors|clock|log|named|networks)\.ts$/,
         /^node:/,
         /^(@peculiar\/x509|execa|koffi|reflect-metadata)$/,

@@ -27,6 +27,7 @@ annotations:
     - {kind: RecoveryPoint, version: v1alpha1, name: recoverypoints.quorate.dev, displayName: Recovery point, description: "Data that a failover left behind"}
     - {kind: HAPolicy, version: v1alpha1, name: hapolicies.quorate.dev, displayName: HA policy, description: "Puts all guests with certain labels under HA"}
     - {kind: Migration, version: v1alpha1, name: migrations.quorate.dev, displayName: Migration, description: "One move of a guest to another node"}
+    - {kind: ConsoleSession, version: v1alpha1, name: consolesessions.quorate.dev, displayName: Console session, description: "One connection of a user to a console"}
   artifacthub.io/crdsExamples: |
     - apiVersion: quorate.dev/v1alpha1
       kind: Cluster

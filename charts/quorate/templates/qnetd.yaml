@@ -35,9 +35,7 @@ spec:
             nodeSelectorTerms:
               - matchExpressions:
                   - {key: quorate.dev/cluster-namespace, operator: DoesNotExist}
-      {{- with .nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      nodeSelector: {{- include "quorate.nodeSelector" (dict "root" $ "own" .nodeSelector) | nindent 8 }}
       {{- with .tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}

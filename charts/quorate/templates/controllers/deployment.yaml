@@ -44,9 +44,7 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{- include "quorate.selector" (dict "root" $ "component" "controllers") | nindent 18 }}
-      {{- with .nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      nodeSelector: {{- include "quorate.nodeSelector" (dict "root" $ "own" .nodeSelector) | nindent 8 }}
       {{- with .tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
