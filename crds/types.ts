@@ -2599,6 +2599,120 @@ export type GuestDeviceBus = "PCI" | "PCIBridge" | "SCSI" | "SATA" | "CD";
 export const GuestDeviceBus = ["PCI", "PCIBridge", "SCSI", "SATA", "CD"] as const;
 
 /**
+ * A disk image or an ISO for machines. Each node that needs it downloads it, checks its digest and converts it to raw.
+ * It may be qcow2, raw, vmdk, vhdx or ISO, also compressed with xz, gzip or zstd. Without a url it is uploaded with
+ * "kubectl quorate image upload".
+ */
+export interface GuestImage {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "GuestImage";
+  /**
+   * Where the image comes from, and how it is verified. A change affects only disks that are made later, and CDs at the
+   * next start.
+   */
+  spec: GuestImageSpec;
+  /**
+   * Which nodes have the image. Each agent writes the entry of its node, and the controllers write the rest.
+   */
+  status?: GuestImageStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Where the image comes from, and how it is verified. A change affects only disks that are made later, and CDs at the
+ * next start.
+ */
+export interface GuestImageSpec {
+  /**
+   * Where the hosts download it, by HTTP or HTTPS. Default: none, it is uploaded.
+   */
+  url?: string;
+  /**
+   * Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL.
+   */
+  digest?: string;
+  /**
+   * A checksum file that lists the file name of url, such as SHA256SUMS or SHA512SUMS. It is read once, when a node
+   * first needs the image, and again after a change of the spec. Give this or digest.
+   */
+  checksumURL?: string;
+}
+
+/**
+ * Which nodes have the image. Each agent writes the entry of its node, and the controllers write the rest.
+ */
+export interface GuestImageStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * The digest that every node verifies. It stays until the spec changes, even if the checksum file changes.
+   */
+  digest?: string;
+  /**
+   * The nodes in one line, for kubectl get.
+   */
+  summary?: string;
+  /**
+   * The nodes that have the image or need it.
+   */
+  nodes?: GuestImageNode[];
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (each node that needs the image has it).
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * One node.
+ */
+export interface GuestImageNode {
+  /**
+   * Name of the ClusterNode.
+   */
+  name: string;
+  /**
+   * The metadata.generation of the spec that this entry answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
+   */
+  state: GuestImageState;
+  /**
+   * The digest that this node verifies, or that it found in the checksum file.
+   */
+  digest?: string;
+  /**
+   * How much is downloaded, in percent. Absent if the server does not tell the length.
+   */
+  progress?: number;
+  /**
+   * What the file was found to be, for example qcow2 or raw+xz.
+   */
+  format?: string;
+  /**
+   * Size of the disk in the image. A volume must be at least as large.
+   */
+  sizeBytes?: number;
+  /**
+   * Why it is not Ready, one CamelCase word for machines.
+   */
+  reason?: string;
+  /**
+   * The progress, or the cause and the remedy, for people.
+   */
+  message?: string;
+}
+
+/**
+ * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
+ */
+export type GuestImageState = "Pending" | "Downloading" | "Converting" | "Ready" | "Failed";
+export const GuestImageState = ["Pending", "Downloading", "Converting", "Ready", "Failed"] as const;
+
+/**
  * Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node
  * dies. Deleting it takes the guest out of HA and does not touch it. For many guests, use an HAPolicy.
  */
@@ -4059,3 +4173,77 @@ export interface MigrationStatus {
  */
 export type MigrationState = "Pending" | "Running" | "Succeeded" | "Failed";
 export const MigrationState = ["Pending", "Running", "Succeeded", "Failed"] as const;
+
+/**
+ * One connection of a user to an agent, for a console, a log or an upload. The plugin creates it, and the agent
+ * deletes it when the connection ends, after 12 hours at most. Deleting it ends the connection.
+ */
+export interface ConsoleSession {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "ConsoleSession";
+  /**
+   * Who asks for what. Cannot change.
+   */
+  spec: ConsoleSessionSpec;
+  /**
+   * The answer of the agent.
+   */
+  status?: ConsoleSessionStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Who asks for what. Cannot change.
+ */
+export interface ConsoleSessionSpec {
+  /**
+   * Serial, VNC, Log: the serial console, the screen or the console's log of a Guest; these need the verb create on
+   * guests/console. Upload: the file of a GuestImage; this needs the verb create on guestimages.
+   */
+  type: ConsoleSessionType;
+  /**
+   * Name of the Guest, or of the GuestImage for an upload.
+   */
+  targetName: string;
+  /**
+   * Name of the ClusterNode whose agent serves it.
+   */
+  nodeName: string;
+  /**
+   * For Log, also send what the console prints later. Default false.
+   */
+  follow?: boolean;
+  /**
+   * Name of the user who creates it, as "kubectl auth whoami" prints it. Another name is refused.
+   */
+  user: string;
+  /**
+   * The user's X25519 key for this session, in base64url. Only who has its private half can connect.
+   */
+  publicKey: string;
+}
+
+/**
+ * Serial, VNC, Log: the serial console, the screen or the console's log of a Guest; these need the verb create on
+ * guests/console. Upload: the file of a GuestImage; this needs the verb create on guestimages.
+ */
+export type ConsoleSessionType = "Serial" | "VNC" | "Log" | "Upload";
+export const ConsoleSessionType = ["Serial", "VNC", "Log", "Upload"] as const;
+
+/**
+ * The answer of the agent.
+ */
+export interface ConsoleSessionStatus {
+  /**
+   * The agent's X25519 key for this session, in base64url.
+   */
+  publicKey?: string;
+  /**
+   * Namespace of the Service quorate-relay, at which the agent waits.
+   */
+  relayNamespace?: string;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (the agent has reached the relay).
+   */
+  conditions?: Condition[];
+}
