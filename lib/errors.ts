@@ -12,9 +12,11 @@ export type ErrorClass = "user" | "environment" | "transient" | "bug";
 const REASONS = {
   user: [
     "CannotPause",
+    "ChecksumNotFound",
     "ConfigMapBroken",
     "ContextUnknown",
     "ControlPlaneExists",
+    "DigestMismatch",
     "Diverged",
     "ElectionTimings",
     "EncryptedSource",
@@ -23,6 +25,7 @@ const REASONS = {
     "GuestInError",
     "HostOff",
     "HostSpeaks",
+    "ImageRefused",
     "ImageTooLarge",
     "InvalidConfig",
     "InvalidDataset",
@@ -111,6 +114,7 @@ const REASONS = {
     "DataMissing",
     "DeadlineExceeded",
     "DeviceFailed",
+    "DownloadFailed",
     "FileNotReadable",
     "FileNotWritten",
     "FileTooLarge",

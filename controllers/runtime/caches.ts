@@ -3,6 +3,7 @@ import {
   CLUSTER_NODES,
   CLUSTERS,
   COROSYNC_CONFIG,
+  GUEST_IMAGES,
   GUESTS,
   HA_GROUPS,
   HA_POLICIES,
@@ -41,6 +42,7 @@ export class ClusterCaches {
   readonly clusters;
   readonly nodes;
   readonly guests;
+  readonly images;
   readonly resources;
   readonly groups;
   readonly rules;
@@ -62,6 +64,7 @@ export class ClusterCaches {
     this.clusters = cache(CLUSTERS);
     this.nodes = cache(CLUSTER_NODES);
     this.guests = cache(GUESTS);
+    this.images = cache(GUEST_IMAGES);
     this.resources = cache(HA_RESOURCES);
     this.groups = cache(HA_GROUPS);
     this.rules = cache(HA_RULES);

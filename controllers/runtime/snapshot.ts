@@ -3,6 +3,7 @@ import {
   type ClusterNode,
   COROSYNC_CONFIG,
   type Guest,
+  type GuestImage,
   type HAGroup,
   type HAPolicy,
   type HAResource,
@@ -23,6 +24,7 @@ export interface Snapshot {
   readonly clusters: readonly Cluster[];
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Guest[];
+  readonly images: readonly GuestImage[];
   readonly resources: readonly HAResource[];
   readonly groups: readonly HAGroup[];
   readonly rules: readonly HARule[];
@@ -52,6 +54,7 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
       return agents;
     },
     guests: caches.guests.list(namespace),
+    images: caches.images.list(namespace),
     resources: caches.resources.list(namespace),
     groups: caches.groups.list(namespace),
     rules: caches.rules.list(namespace),
