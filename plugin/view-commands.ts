@@ -1,12 +1,12 @@
 import type { Command } from "commander";
-import { CLUSTER_NODES } from "../crds/index.ts";
+import { CLUSTER_NODES, GUESTS } from "../crds/index.ts";
 import { bundleName, writeBundle } from "./bundle-file.ts";
 import { findCluster, readCluster, readWarnings } from "./cluster-view.ts";
 import { clock, type Format, formatOption, print, show, withConnection } from "./command-line.ts";
 import { type Connection, objectName } from "./connection.ts";
 import { explainResource } from "./explain-resource.ts";
 import { notFound } from "./failures.ts";
-import { firewallRules } from "./firewall.ts";
+import { bridgeRules, firewallRules } from "./firewall.ts";
 import { nodeReports, statusReport } from "./reports.ts";
 import { showNodes } from "./show-nodes.ts";
 import { showStatus } from "./show-status.ts";
@@ -45,14 +45,18 @@ export function addViews(top: Command): void {
     .command("firewall")
     .description("print the ports between the hosts as a file for nftables")
     .option("--rules-only", "only the rules that open them, to include in a chain of the host's own firewall", false)
+    .option("--bridges", "instead, the rules that let the guests' traffic pass a forward chain that drops", false)
     .action(
-      withConnection(async ({ client, namespace }, { rulesOnly }: { rulesOnly: boolean }) => {
-        const [cluster, nodes] = await Promise.all([
-          findCluster(client, namespace),
-          client.list(CLUSTER_NODES, { namespace }),
-        ]);
-        print(firewallRules({ cluster, nodes: nodes.items, rulesOnly }));
-      }),
+      withConnection(
+        async ({ client, namespace }, { rulesOnly, bridges }: { rulesOnly: boolean; bridges: boolean }) => {
+          if (bridges) return print(bridgeRules((await client.list(GUESTS, { namespace })).items));
+          const [cluster, nodes] = await Promise.all([
+            findCluster(client, namespace),
+            client.list(CLUSTER_NODES, { namespace }),
+          ]);
+          print(firewallRules({ cluster, nodes: nodes.items, rulesOnly }));
+        },
+      ),
     );
   addSupport(top);
 }
