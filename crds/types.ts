@@ -1235,7 +1235,7 @@ export interface SlowPeer {
    */
   nodeId: number;
   /**
-   * Mean time of its answers since corosync started.
+   * Its quickest answer to a ping in the last minute. If pings are not answered, corosync's mean since its start.
    */
   milliseconds: number;
 }

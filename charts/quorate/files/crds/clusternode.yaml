@@ -475,7 +475,7 @@ spec:
                             milliseconds:
                               type: integer
                               format: int32
-                              description: Mean time of its answers since corosync started.
+                              description: Its quickest answer to a ping in the last minute. If pings are not answered, corosync's mean since its start.
                 linksUp:
                   type: string
                   maxLength: 63
