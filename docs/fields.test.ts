@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { crdManifests, type Schema, schemaOf } from "../crds/index.ts";
 
-const pages = readdirSync(import.meta.dirname).filter((file) => file.endsWith(".md"));
+const pages = globSync(["*.md", "internals/*.md"], { cwd: import.meta.dirname });
 /** Of kinds of Kubernetes itself. */
 const OTHERS = ["spec.versions", "status.storedVersions", "status.certificate"];
 const known = new Set([...crdManifests().flatMap((manifest) => pathsOf(schemaOf(manifest), "")), ...OTHERS]);

@@ -14,23 +14,20 @@ const CHECKOUT = resolve(import.meta.dirname, "../..");
 /** From hosts without Quorate to hosts without Quorate. Each page begins with what the one before it left. */
 const PAGES = [
   "install.md",
-  "create-a-cluster.md",
-  "add-a-node.md",
-  "put-a-guest-under-ha.md",
-  "replicate-a-guest.md",
-  "many-guests.md",
-  "rotate-the-key.md",
-  "lose-a-node.md",
+  "cluster.md",
+  "guests.md",
+  "ha.md",
+  "replication.md",
+  "failover.md",
   "troubleshooting.md",
-  "update.md",
-  "restore.md",
-  "uninstall.md",
+  "disaster-recovery.md",
+  "maintenance.md",
 ];
 const skip =
   (LONG ? whyNoLab() : "make test-long follows the pages on real hosts") ??
   (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
 
-/** docs/pages.api.test.ts does the same with played hosts, as far as those go. */
+/** docs/pages.api.test.ts does the same with simulated hosts, as far as those go. */
 describe("a reader with a lab", { skip }, () => {
   /** Stands in for the checkout, so that files which the pages make do not stay. */
   const folder = mkdtempSync(join(tmpdir(), "quorate-pages-"));
