@@ -46,7 +46,6 @@ export interface ObserverInput {
   readonly quorumOverride: boolean;
   /** Nodes whose hosts may still run a quorum override. They may be quorate alone for ever, and then no watchdog resets them. */
   readonly mayRunOverride?: readonly string[];
-  readonly configVersion?: number | undefined;
   readonly votes: VotesInForce;
   /** What fence devices have confirmed to this leader, by node. */
   readonly confirmedOff?: ReadonlyMap<string, ConfirmedOff>;

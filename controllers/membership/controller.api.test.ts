@@ -133,6 +133,7 @@ describe("the membership controller", { skip }, () => {
       expectedVotes: 3,
       // Hosts get a longer watchdog time-out when the leader of the HA part has said that it waits that long.
       longestWatchdogTimeoutSeconds: 10,
+      overrideRisk: { version: 0 },
     });
     assert.equal(condition(object, "TimingsSafe"), "True Safe");
     assert.equal(condition(object, "TopologySound"), "True Sound");
