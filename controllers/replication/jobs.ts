@@ -12,6 +12,7 @@ import {
   type ReplicationJob,
   type ReplicationJobStatus,
   type ReplicationState,
+  volumesOf,
 } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
@@ -246,7 +247,7 @@ export function storageProblem(
 ): { reason: string; message: string } | undefined {
   const guestName = guest.metadata.name;
   let replicated = 0;
-  for (const volume of guest.spec.volumes ?? []) {
+  for (const volume of volumesOf(guest)) {
     const storage = cluster.spec.storages?.find(({ name }) => name === volume.storageName);
     if (storage === undefined) {
       return {
