@@ -59,10 +59,31 @@ function told(work: Work): string[] {
 describe("a new guest", () => {
   test("gets its number and node in one write, on the revision that was read, after the number is noted as used", () => {
     assert.deepEqual(plan(snapshot([guest("web")])), [
-      'Cluster lab: {"resourceVersion":"7","annotations":{"quorate.dev/used-vmids":"100"}}',
+      'Cluster lab: {"resourceVersion":"7","annotations":{"quorate.dev/used-vmids":"100","quorate.dev/reserved-vmids":"uid-web=100"}}',
       'ConfigMap quorate-corosync: {"resourceVersion":"3","annotations":{"quorate.dev/used-vmids":"100"}}',
       'Guest web: {"resourceVersion":"7","nodeName":"n1","vmid":100}',
     ]);
+  });
+
+  describe("whose number was noted, and whose own write was refused,", () => {
+    const noted = (...guests: Guest[]) => {
+      const [cluster] = snapshot([]).clusters;
+      const annotations = { "quorate.dev/used-vmids": "100", "quorate.dev/reserved-vmids": "uid-web=100" };
+      return plan(snapshot(guests, { clusters: [{ ...cluster, metadata: { ...cluster?.metadata, annotations } }] }));
+    };
+    const vmids = (...guests: Guest[]) =>
+      noted(...guests).flatMap((write) => /^Guest (\w+):.*"vmid":(\d+)/.exec(write)?.slice(1).join("=") ?? []);
+
+    test("gets that number at the next try, and no other guest does", () => {
+      assert.deepEqual(noted(guest("web")).slice(1), ['Guest web: {"resourceVersion":"7","nodeName":"n1","vmid":100}']);
+      assert.deepEqual(vmids(guest("db"), guest("web")), ["db=101", "web=100"]);
+      assert.deepEqual(vmids(guest("db")), ["db=101"]);
+    });
+
+    test("gives way to a guest that has that number or asks for it", () => {
+      assert.deepEqual(vmids(guest("db", {}, { nodeName: "n1", vmid: 100 }), guest("web")), ["web=101"]);
+      assert.deepEqual(vmids(guest("web"), guest("x", { vmid: 100 })), ["web=101", "x=100"]);
+    });
   });
 
   test("is given nothing by a cache: it is read from the API server whether it has a node", () => {

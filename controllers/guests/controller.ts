@@ -27,7 +27,7 @@ import {
 import { bind, type Given } from "./bind.ts";
 import { allocateVmids } from "./ids.ts";
 import { decidePlaces, type Verdict, withGiven } from "./places.ts";
-import { noteUsed, usedBefore } from "./used-vmids.ts";
+import { noteUsed, reservedBefore, usedBefore } from "./used-vmids.ts";
 
 export interface GuestsFacts {
   /** Read from the API server before anything is given: caches may be older than a failover, or than the number of another guest. */
@@ -98,7 +98,7 @@ interface Now extends Snapshot {
 }
 
 /**
- * Binds guests and numbers them. A vmid is noted as used before a guest gets it. If the guest then does not get it, the vmid is never used.
+ * Binds guests and numbers them. A vmid is noted as used before a guest gets it, and stays reserved for that guest if its own write is refused.
  * @throws QuorateError UsedVmidsUnreadable
  */
 function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): Work {
@@ -107,7 +107,17 @@ function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): W
     [...verdicts].flatMap(([name, verdict]) => ("given" in verdict ? [[name, verdict.given]] : [])),
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
-  const { vmids, used } = allocateVmids(after, cluster.spec.guestIds, usedBefore(now));
+  const before = reservedBefore(now);
+  const { vmids, used } = allocateVmids(after, cluster.spec.guestIds, usedBefore(now), before);
+  const held = new Set([...after.map(({ status }) => status?.vmid), ...vmids.values()]);
+  const reserved = new Map(
+    after.flatMap(({ metadata: { name, uid }, status }) => {
+      // A guest may have to wait for its node again.
+      const waits = status?.vmid === undefined && !held.has(before.get(uid));
+      const vmid = vmids.get(name) ?? (waits ? before.get(uid) : undefined);
+      return vmid === undefined ? [] : [[uid, vmid] as const];
+    }),
+  );
   const given = guests.flatMap((guest): Work[] => {
     const { name } = guest.metadata;
     const place = placed.get(name);
@@ -120,7 +130,7 @@ function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): W
     if (hasDisks && !isMarked(guest)) return [markProvisioned(guest)];
     return [inOrder(bind(guest, { ...place, vmid }, MANAGERS.guests), ...tellPlace(guest, place))];
   });
-  return inOrder(...noteUsed(used, now, MANAGERS.guests), apart(...given));
+  return inOrder(...noteUsed(used, reserved, now, MANAGERS.guests), apart(...given));
 }
 
 /** It has a node, as a guest that was bound by hand, and no number yet. */

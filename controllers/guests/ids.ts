@@ -8,12 +8,14 @@ import { QuorateError } from "../../lib/errors.ts";
  * answer.
  * @param range lower belongs to it, upper does not
  * @param used all vmids that were ever in use, as the last answer returned them: `100-104,200`
+ * @param reserved by the uid of a Guest: a vmid that was noted as used for it. It gets that one, unless another guest has it or asks for it.
  * @throws QuorateError UsedVmidsUnreadable
  */
 export function allocateVmids(
   guests: readonly Guest[],
   range: { lower: number; upper: number },
   used = "",
+  reserved: ReadonlyMap<string | undefined, number> = new Map(),
 ): { vmids: Map<string, number>; used: string } {
   const vmids = new Map<string, number>();
   const held = new Set(guests.flatMap(({ status }) => status?.vmid ?? []));
@@ -23,7 +25,9 @@ export function allocateVmids(
   for (const { metadata, spec, status } of [...guests].sort(byAge)) {
     if (status?.nodeName === undefined || status.vmid !== undefined || metadata.deletionTimestamp !== undefined)
       continue;
-    const vmid = spec.vmid ?? lowestOutside(taken, range.lower);
+    const own = reserved.get(metadata.uid) ?? Number.NaN;
+    const isFree = own >= range.lower && own < range.upper && !held.has(own) && !wished.includes(own);
+    const vmid = spec.vmid ?? (isFree ? own : lowestOutside(taken, range.lower));
     if (spec.vmid === undefined ? vmid >= range.upper : held.has(vmid)) continue;
     vmids.set(metadata.name, vmid);
     held.add(vmid);
