@@ -26,6 +26,7 @@ Real hosts on this machine (Linux, root): whole Debians as containers, with coro
   status                        what is up, what is cut
   down [--all]                  end and remove it, also what a crash left
   exec HOST COMMAND [ARG ...]   run a command in a host (--name goes before it)
+  exec client COMMAND [ARG ...] run a command of this machine on the guests' network, such as curl or ssh
   shell [HOST]                  a shell in a host, or in the lab's network
 
   cut HOST [--link 0|1] [--corosync] [--api] [--from HOST]
@@ -157,14 +158,17 @@ async function down(_words: string[], values: Values): Promise<void> {
 
 async function exec([host, ...command]: string[], values: Values): Promise<void> {
   if (command.length === 0) throw new TypeError("a command is missing");
-  await onTerminal([...onHost(host, values).attachCommand(), ...command]);
+  const prefix = host === "client" ? asClient(values) : onHost(host, values).attachCommand();
+  await onTerminal([...prefix, ...command]);
 }
 
 async function shell([host]: string[], values: Values): Promise<void> {
-  const lab = openLab(values.name);
-  const prefix =
-    host === undefined ? insidePrefix(lab.record.holder, new LabCgroups(lab.name)) : lab.host(host).attachCommand();
-  await onTerminal([...prefix, "/bin/bash", "-l"]);
+  await exec([host ?? "client", "/bin/bash", "-l"], values);
+}
+
+/** Entering a mount namespace loses the working directory. */
+function asClient({ name }: Values): string[] {
+  return [...insidePrefix(openLab(name).record.holder, new LabCgroups(name)), "env", `--chdir=${process.cwd()}`];
 }
 
 async function cut([host]: string[], values: Values): Promise<void> {

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { QuorateError } from "../lib/errors.ts";
 import type { LabCgroups } from "./cgroups.ts";
-import { CONTROL_PLANE_ADDRESS, hostAddress, LINKS, portName } from "./network.ts";
+import { CABLES, CONTROL_PLANE_ADDRESS, hostAddress, LINKS, portName } from "./network.ts";
 import { type CommandPrefix, type RunOptions, type RunResult, run } from "./run.ts";
 import type { LabLayout } from "./state.ts";
 import { waitFor } from "./wait.ts";
@@ -42,15 +42,15 @@ export function writeContainer(lab: string, files: LabLayout, cgroups: LabCgroup
     "lxc.tty.max = 1",
     "lxc.pty.max = 1024",
     `lxc.console.logfile = ${own.console}`,
-    ...LINKS.flatMap((link) => [
+    ...CABLES.flatMap((link) => [
       `lxc.net.${link}.type = veth`,
       `lxc.net.${link}.link = br${link}`,
       `lxc.net.${link}.name = eth${link}`,
       `lxc.net.${link}.veth.pair = ${portName(host, link)}`,
       `lxc.net.${link}.hwaddr = 02:06:00:0${link}:00:${number.toString(16).padStart(2, "0")}`,
-      `lxc.net.${link}.ipv4.address = ${hostAddress(number, link)}/24`,
       `lxc.net.${link}.flags = up`,
     ]),
+    ...LINKS.map((link) => `lxc.net.${link}.ipv4.address = ${hostAddress(number, link)}/24`),
     `lxc.net.0.ipv4.gateway = ${CONTROL_PLANE_ADDRESS}`,
     ...DEVICES.map((device) => bind(`/dev/${device}`, `dev/${device}`, "file")),
     bind(join(own.watchdog, "watchdog0"), "dev/watchdog0", "file"),

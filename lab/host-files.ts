@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { copyFileSync, cpSync, linkSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { CNI_PLUGINS, type ToolName } from "../tools/index.ts";
-import { CONTROL_PLANE_ADDRESS, hostAddress, podCidr } from "./network.ts";
+import { CONTROL_PLANE_ADDRESS, GUEST_CABLE, hostAddress, podCidr } from "./network.ts";
 import { type CommandPrefix, run } from "./run.ts";
 import { hostNames, type LabLayout, type LabRecord } from "./state.ts";
 
@@ -10,7 +10,7 @@ import { hostNames, type LabLayout, type LabRecord } from "./state.ts";
 const SKELETON = join(import.meta.dirname, "rootfs");
 
 /** Units for every host, and those only a Kubernetes node has. */
-const ENABLED = ["zfs-fuse.service", "tank.service"];
+const ENABLED = ["zfs-fuse.service", "tank.service", "guest-bridge.service"];
 const ENABLED_ON_NODES = ["containerd.service", "kubelet.service", "pod-routes.service"];
 const ENABLED_FOR_SERVICES = ["kube-proxy.service"];
 
@@ -82,6 +82,7 @@ export async function makeHostFiles(record: LabRecord, files: LabLayout, host: s
   };
   write("etc/hostname", `${host}\n`);
   write("etc/machine-id", `${createHash("sha256").update(`${record.name}/${host}`).digest("hex").slice(0, 32)}\n`);
+  write("etc/default/guest-bridge", `ADDRESS=${hostAddress(number, GUEST_CABLE)}/24\n`);
   if (record.agent === "DaemonSet") {
     write("etc/default/kubelet", `NODE_IP=${hostAddress(number, 0)}\n`);
     write("etc/cni/net.d/10-lab.conflist", JSON.stringify(podNetwork(number)));

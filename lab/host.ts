@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { ProcessIdentity } from "../tools/index.ts";
 import { attachCommand, type Container, initPid, powerOff, powerOn, runInHost, waitUntilOff } from "./container.ts";
 import { insidePath } from "./namespace.ts";
-import { type Cut, cut, heal, healAll, hostAddress, LINKS, type Link } from "./network.ts";
+import { CABLES, type Cut, cut, heal, healAll, hostAddress, type Link } from "./network.ts";
 import { signalProcesses } from "./processes.ts";
 import type { RunOptions, RunResult } from "./run.ts";
 import { waitFor } from "./wait.ts";
@@ -66,7 +66,7 @@ export class LabHost {
 
   // Network
 
-  /** Drops frames in the switch, from this moment until `heal`, also across a restart of the host. Nothing given: all links. */
+  /** Drops frames in the switch, from this moment until `heal`, also across a restart of the host. Nothing given: all cables. */
   async cut(options: CutOptions = {}): Promise<void> {
     for (const what of cuts(options)) await cut(this.#container.inside, this.name, what);
   }
@@ -182,5 +182,5 @@ function cuts({ link, traffic, from }: CutOptions): Cut[] {
     ...(traffic === undefined ? [] : [{ traffic }]),
     ...(from === undefined ? [] : [{ from }]),
   ];
-  return all.length > 0 ? all : LINKS.map((each) => ({ link: each }));
+  return all.length > 0 ? all : CABLES.map((each) => ({ link: each }));
 }

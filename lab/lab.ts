@@ -7,6 +7,7 @@ import { LabHost } from "./host.ts";
 import { insidePrefix } from "./namespace.ts";
 import { faults, healAll } from "./network.ts";
 import { type CommandPrefix, type RunOptions, type RunResult, run } from "./run.ts";
+import { serve } from "./servers.ts";
 import { controlPlaneName, hostNames, type LabRecord, layout, readRecord } from "./state.ts";
 import { tearDown } from "./tear-down.ts";
 
@@ -69,6 +70,17 @@ export class Lab implements AsyncDisposable {
   run(command: string, args: readonly string[] = [], options: RunOptions = {}): Promise<RunResult> {
     const shownAs = `in lab ${this.name}: ${[command, ...args].join(" ")}`;
     return run([...this.#inside, command, ...args], { shownAs, ...options });
+  }
+
+  /** What a client on the guests' network gets from a URL; with `body`, by POST. @throws QuorateError when there is no answer */
+  async request(url: string, body?: string): Promise<string> {
+    const post = body === undefined ? [] : ["--post-data", body];
+    return (await this.run("busybox", ["wget", "-q", "-Y", "off", "-O", "-", ...post, url], { timeoutMs: 3_000 })).stdout;
+  }
+
+  /** Puts a file of this machine on the lab's web server. @returns its URL in the lab */
+  serve(file: string): string {
+    return serve(layout(this.name), file);
   }
 
   /** Puts a container image (an OCI or docker archive on this machine) into the containerd of every host that is on. */

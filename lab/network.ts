@@ -5,6 +5,11 @@ import { hostNames } from "./state.ts";
 export const LINKS = [0, 1] as const;
 export type Link = (typeof LINKS)[number];
 
+/** The network of the guests is a third cable, eth2. Each host has it in its bridge br0. */
+export const GUEST_CABLE = 2;
+export const CABLES = [...LINKS, GUEST_CABLE] as const;
+export type Cable = (typeof CABLES)[number];
+
 /** The control plane's address on link 0, and what pods know it by. */
 export const CONTROL_PLANE_ADDRESS = "10.6.0.254";
 export const SERVICE_CIDR = "10.96.0.0/16";
@@ -13,7 +18,7 @@ export const API_PORT = 6443;
 const SERVICE_PORT = 443;
 const KUBELET_PORT = 10250;
 
-export function hostAddress(number: number, link: Link): string {
+export function hostAddress(number: number, link: Cable): string {
   return `10.6.${link}.${number}`;
 }
 
@@ -23,12 +28,12 @@ export function podCidr(number: number): string {
 }
 
 /** The lab's end of a host's cable: a port of the bridge of that link. */
-export function portName(host: string, link: Link): string {
+export function portName(host: string, link: Cable): string {
   return `${host}l${link}`;
 }
 
 /** What a cut takes away: a whole link, or only traffic of one kind on every link. */
-export type Cut = { link: Link } | { traffic: "corosync" | "api" } | { from: string };
+export type Cut = { link: Cable } | { traffic: "corosync" | "api" } | { from: string };
 
 /**
  * Frames are dropped in the switch, as behind a dead switch port: the hosts keep their carrier and their addresses.
@@ -72,7 +77,7 @@ table ip service {
 export async function createNetwork(inside: CommandPrefix, hosts: number): Promise<void> {
   const lines = [
     "link set lo up",
-    ...LINKS.flatMap((link) => [
+    ...CABLES.flatMap((link) => [
       // Its own address: else a bridge takes that of a port, and another one when that host is reset.
       `link add br${link} address 02:06:00:0${link}:00:fe type bridge forward_delay 0 mcast_snooping 0`,
       `addr add 10.6.${link}.254/24 dev br${link}`,
@@ -102,7 +107,7 @@ export async function heal(inside: CommandPrefix, host: string, what: Cut): Prom
 /** Ends every fault of one host, or of all. */
 export async function healAll(inside: CommandPrefix, host?: string): Promise<void> {
   const present = await faults(inside);
-  const ports = host && LINKS.map((link) => portName(host, link));
+  const ports = host && CABLES.map((link) => portName(host, link));
   await change(
     inside,
     "delete",

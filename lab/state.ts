@@ -41,6 +41,9 @@ export function layout(name: string) {
     cgroups: join(folder, "cgroups"),
     /** /srv/shared of every host. */
     shared: join(folder, "shared"),
+    /** What the lab's web server serves. */
+    web: join(folder, "web"),
+    dhcp: join(folder, "dhcp"),
     lxc: join(folder, "lxc"),
     log: (what: string) => join(folder, `${what}.log`),
     host: (host: string) => hostLayout(join(folder, "hosts", host)),

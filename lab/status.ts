@@ -1,6 +1,7 @@
 import Table from "cli-table3";
 import type { LabHost } from "./host.ts";
 import type { Lab } from "./lab.ts";
+import { GUEST_CABLE } from "./network.ts";
 import { layout } from "./state.ts";
 
 type Fault = Awaited<ReturnType<Lab["faults"]>>[number];
@@ -55,6 +56,7 @@ function watchdogText(host: LabHost): string {
 }
 
 function cutText({ kind, ports }: Fault): string {
+  if (kind === "link" && ports[0]?.endsWith(`l${GUEST_CABLE}`)) return "guests";
   if (kind === "link") return `link ${ports[0]?.split("l")[1]}`;
   return kind === "pair" ? `from ${ports[1]?.split("l")[0]}` : kind;
 }

@@ -24,6 +24,7 @@ import { joinNode, nodesReady, startControlPlane, writeMachineKubeconfig } from 
 import { ensureHostPackages } from "./packages.ts";
 import { ensurePauseImage } from "./pause-image.ts";
 import { requireLab } from "./requirements.ts";
+import { startServers } from "./servers.ts";
 import { type AgentMode, claimLab, hostNames, type LabRecord, layout, MAX_HOSTS, writeRecord } from "./state.ts";
 import { tearDown } from "./tear-down.ts";
 import { type OnReset, setOnReset, startWatchdog } from "./watchdog.ts";
@@ -124,6 +125,7 @@ async function bringUp(
   writeRecord({ ...record, holder, kubectl, helm });
   const inside = insidePrefix(holder, cgroups);
   await createNetwork(inside, record.hosts);
+  startServers(files, inside);
   mkdirSync(files.lxc, { recursive: true });
   mkdirSync(files.shared, { recursive: true });
   makeLayer(record, files, parts, Object.values(GUEST_IMAGES));
