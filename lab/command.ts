@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { buildImage } from "../image/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { LabCgroups } from "./cgroups.ts";
+import { ensureDebianGuest } from "./debian-guest.ts";
 import type { CutOptions, LabHost } from "./host.ts";
 import { applyPlainClusters, Installed } from "./installed/index.ts";
 import { findLab, openLab } from "./lab.ts";
@@ -21,7 +22,7 @@ Real hosts on this machine (Linux, root): whole Debians as containers, with coro
 
   up [--hosts N] [--installed] [--services] [--agent DaemonSet|SystemdUnit] [--on-reset reboot|off]
                                 bring up hosts n1 to nN [3] and a control plane;
-                                --installed: with Quorate on them, ready for the pages of docs/
+                                --installed: with Quorate on them and an image of Debian, ready for the pages of docs/
                                 --services: with a kube-proxy on each, for addresses of Services
   status                        what is up, what is cut
   down [--all]                  end and remove it, also what a crash left
@@ -136,10 +137,13 @@ async function up(_words: string[], values: Values): Promise<void> {
   if (!values.installed) await applyPlainClusters(lab);
   else {
     process.stderr.write("installing Quorate on them\n");
-    await Installed.install(lab, { progress: (line) => process.stderr.write(`${line}\n`) });
+    const progress = (line: string) => process.stderr.write(`${line}\n`);
+    const installed = await Installed.install(lab, { progress });
+    await installed.offerImage("debian-13", (await ensureDebianGuest(progress)).disk);
   }
   console.log(await describeLab(lab));
-  if (values.installed) console.log("\nQuorate is installed. Go on with docs/cluster.md");
+  if (values.installed)
+    console.log("\nQuorate is installed, and namespace lab has the GuestImage debian-13. Go on with docs/cluster.md");
 }
 
 async function status(_words: string[], values: Values): Promise<void> {

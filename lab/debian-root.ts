@@ -72,12 +72,15 @@ async function build(folder: string, recipe: Recipe): Promise<void> {
 /**
  * Makes a folder with a small Debian, these packages and what they need.
  * @param components of the archive, beside `main`
+ * @param how.suite another release than that of the hosts, from the same mirror
+ * @param how.env for the packages' scripts
  * @throws QuorateError RootNotBuilt, NoPackageSource
  */
 export async function bootstrapDebian(
   folder: string,
   packages: readonly string[],
   components: readonly string[] = [],
+  { suite = SUITE, env = {} }: { suite?: string; env?: Record<string, string> } = {},
 ): Promise<void> {
   const options = [
     "--mode=root",
@@ -88,13 +91,13 @@ export async function bootstrapDebian(
     ...LEFT_OUT.map((path) => `--dpkgopt=path-exclude=${path}`),
     `--include=${packages.join(",")}`,
   ];
-  const input = (await aptSources()).map((source) => [source, ...components].join(" ")).join("\n");
+  const input = (await aptSources(suite)).map((source) => [source, ...components].join(" ")).join("\n");
   try {
-    await run(["mmdebstrap", ...options, SUITE, folder, "-"], { input, timeoutMs: BUILD_TIMEOUT_MS });
+    await run(["mmdebstrap", ...options, suite, folder, "-"], { input, env, timeoutMs: BUILD_TIMEOUT_MS });
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     const said = lastLines(error instanceof Error ? error.message : String(error), 8);
-    throw new QuorateError("RootNotBuilt", `the hosts' Debian could not be built: ${said}`, {
+    throw new QuorateError("RootNotBuilt", `Debian ${suite} could not be built: ${said}`, {
       cause: error,
     });
   }
@@ -104,7 +107,7 @@ export async function bootstrapDebian(
 }
 
 /** The sources of this machine for the suite, so that a machine with a mirror of its own uses that. @throws QuorateError NoPackageSource */
-async function aptSources(): Promise<string[]> {
+async function aptSources(suite: string): Promise<string[]> {
   const format = "$" + "(ORIGIN)\t$" + "(REPO_URI)\t$" + "(RELEASE)\t$" + "(COMPONENT)";
   const { stdout } = await run(["apt-get", "indextargets", "--format", format, "Created-By: Packages"], {
     exitCodes: [0, 100],
@@ -115,7 +118,7 @@ async function aptSources(): Promise<string[]> {
     .filter(
       ([origin, , release, component]) => origin === "Debian" && release?.startsWith(SUITE) && component === "main",
     )
-    .map(([, uri, release]) => `deb ${uri} ${release} main`);
+    .map(([, uri, release]) => `deb ${uri} ${release?.replace(SUITE, suite)} main`);
   if (own.length > 0) return [...new Set(own)];
   throw new QuorateError(
     "NoPackageSource",

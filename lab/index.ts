@@ -1,3 +1,4 @@
+export { ensureDebianGuest } from "./debian-guest.ts";
 export { bootstrapDebian } from "./debian-root.ts";
 export type { LabHost } from "./host.ts";
 export { buildKernel, modulesInOrder } from "./kernel.ts";

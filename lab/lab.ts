@@ -75,7 +75,8 @@ export class Lab implements AsyncDisposable {
   /** What a client on the guests' network gets from a URL; with `body`, by POST. @throws QuorateError when there is no answer */
   async request(url: string, body?: string): Promise<string> {
     const post = body === undefined ? [] : ["--post-data", body];
-    return (await this.run("busybox", ["wget", "-q", "-Y", "off", "-O", "-", ...post, url], { timeoutMs: 3_000 })).stdout;
+    return (await this.run("busybox", ["wget", "-q", "-Y", "off", "-O", "-", ...post, url], { timeoutMs: 3_000 }))
+      .stdout;
   }
 
   /** Puts a file of this machine on the lab's web server. @returns its URL in the lab */

@@ -1,6 +1,8 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { createReadStream, readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join, resolve } from "node:path";
+import { pipeline } from "node:stream/promises";
 import { execa } from "execa";
 import { load, loadAll } from "js-yaml";
 import {
@@ -122,8 +124,27 @@ export class Installed {
 
   /** `kubectl quorate` in the namespace of the examples. @returns what it printed */
   async plugin(...args: readonly string[]): Promise<string> {
-    const options = { env: { KUBECONFIG: this.lab.kubeconfig }, timeout: 120_000 };
-    return (await execa(join(ROOT, "bin/kubectl-quorate"), [...args, "-n", NAMESPACE], options)).stdout;
+    return (await this.startPlugin(args)).stdout;
+  }
+
+  /** As `plugin`, for a command that reads, prints as it goes, or takes long. */
+  startPlugin(args: readonly string[], options: { input?: string; timeout?: number } = {}) {
+    const settings = { env: { KUBECONFIG: this.lab.kubeconfig }, cwd: ROOT, timeout: 120_000, ...options };
+    return execa(join(ROOT, "bin/kubectl-quorate"), [...args, "-n", NAMESPACE], settings);
+  }
+
+  /** Puts a file of this machine on the lab's web server, and applies a GuestImage for it. */
+  async offerImage(name: string, file: string): Promise<void> {
+    const hash = createHash("sha256");
+    await pipeline(createReadStream(file), hash);
+    await this.lab.kubectl(["apply", "-f", join(ROOT, "examples/00-namespace.yaml")]);
+    const spec = { url: this.lab.serve(file), digest: `sha256:${hash.digest("hex")}` };
+    await this.apply({ kind: "GuestImage", metadata: { name }, spec });
+  }
+
+  /** Waits until a client on the guests' network gets an answer. */
+  untilAnswer(url: string, deadlineMs: number): Promise<string> {
+    return waitFor(() => this.lab.request(url), deadlineMs, `an answer from ${url}`, { intervalMs: 500 });
   }
 
   /** Gives hosts to the cluster, and applies their ClusterNodes. Returns at once. */
