@@ -84,6 +84,7 @@ export class NodeAgent {
     await Promise.all([...loops, lrm.run(signal)]);
     lrm.close();
     prechecks.close();
+    this.#parts.drivers.close();
     await events.stop();
     await replication.close();
     await recoveryPoints.close();
@@ -95,7 +96,7 @@ export class NodeAgent {
   /** @param withdrawn aborted when a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, corosync, drivers, fencing, keeper, load, membership, prechecks } = this.#parts;
-    const { qdevice, recoveryPoints, replication, report, shutdown, sleep } = this.#parts;
+    const { machines, owner, qdevice, recoveryPoints, replication, report, shutdown, sleep } = this.#parts;
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
       loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
     return [
@@ -114,6 +115,8 @@ export class NodeAgent {
       every(TICK_MS, "guests", () => this.#lookAtGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
+      every(LOAD_MS, "machines", () => machines.look()),
+      every(STATUS_MS, "hardware", async () => caches.continues() && owner.keepHardware(caches.guests())),
       every(LOAD_MS, "load", () => load.measure(this.#runningGuests())),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),

@@ -2,7 +2,16 @@ import { EventRecorder } from "../kube/index.ts";
 import { NodeCaches } from "./caches.ts";
 import { CorosyncSight } from "./corosync/index.ts";
 import { Fencing } from "./fencing/index.ts";
-import { GuestHold, Guests, GuestWatch, guestProcess, HostMemory, NodeLoad, SleepWatch } from "./guests/index.ts";
+import {
+  GuestHold,
+  Guests,
+  GuestWatch,
+  guestProcess,
+  HostMemory,
+  MachineSupport,
+  NodeLoad,
+  SleepWatch,
+} from "./guests/index.ts";
 import { otherMembers } from "./ha/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
@@ -32,7 +41,8 @@ export type NodeParts = HostParts & GuestParts & ReturnType<typeof reportParts>;
 /** The functions of guests that the agent and its reports need. */
 export interface GuestParts {
   readonly storages: Storages;
-  readonly drivers: Pick<Guests, "confinement" | "remaining" | "resumeForgotten" | "upkeep">;
+  readonly drivers: Pick<Guests, "close" | "confinement" | "remaining" | "resumeForgotten" | "upkeep">;
+  readonly machines: Pick<MachineSupport, "look" | "offer">;
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
@@ -81,10 +91,15 @@ function guestParts(
   const { client, clock, host, log, node, namespace, accelerator } = options;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
   const ownerOfUnit = (unit: string) => caches.guestOfUnit(unit);
-  const drivers = new Guests({ host, accelerator, storage: (name) => storages.of(name), ownerOfUnit });
+  const machines = new MachineSupport({ host, accelerator });
+  const drivers = new Guests({
+    ...{ host, support: machines, storage: (name) => storages.of(name), ownerOfUnit },
+    otherNodes: () => caches.nodes().flatMap(({ status }) => status?.machines ?? []),
+    onEvent: () => void guests.look().catch(() => {}),
+  });
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
-  const guests = new GuestWatch({
+  const guests: GuestWatch = new GuestWatch({
     node,
     namespace,
     client,
@@ -133,7 +148,7 @@ function guestParts(
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  return { storages, drivers, load, guests, replication, owner, recoveryPoints, sleep };
+  return { storages, drivers, machines, load, guests, replication, owner, recoveryPoints, sleep };
 }
 
 function membershipParts(
@@ -156,7 +171,7 @@ function membershipParts(
 function reportParts(
   options: PartsOptions,
   parts: HostParts,
-  { storages, drivers, load, guests, replication }: GuestParts,
+  { storages, drivers, machines, load, guests, replication }: GuestParts,
 ) {
   const { client, clock, host, log, mode, node, namespace, release } = options;
   const { caches, corosync, keeper, qdevice, events, reset } = parts;
@@ -211,6 +226,7 @@ function reportParts(
     transfer: () => replication.endpoint,
     usage: () => load.usage,
     confinement: () => drivers.confinement,
+    machines: () => machines.offer,
     found,
     fencing: () => fencing.status,
     qdevice: () => qdevice.state,

@@ -98,7 +98,7 @@ function startAgent(node: string): void {
     sendMs: () => (Math.random() < SEND_MS.longOnes ? SEND_MS.long : SEND_MS.short),
   });
   every(TICK_MS, async () => {
-    for (const { metadata } of own()) driver.running.add(metadata.name);
+    for (const { metadata } of own()) driver.started.add(metadata.name);
     await watch.look();
     await watch.report();
   });

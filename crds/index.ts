@@ -48,6 +48,7 @@ export {
   type WantedKey,
 } from "./keys.ts";
 export { isLeaving, nobodyStays } from "./leaving-nodes.ts";
+export { lackingHardware } from "./machine-fit.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
 export {
   AGENT_SIGNER,

@@ -101,6 +101,7 @@ const REASONS = {
     "ApiServerCertificate",
     "AuthKeyInUse",
     "AuthorityBroken",
+    "BridgeMissing",
     "BuildFailed",
     "CommandFailed",
     "CommandNotFound",

@@ -8,6 +8,7 @@ import {
   type RecoveryPoint,
   type RecoveryPointSpec,
   type ReplicationJob,
+  volumesOf,
 } from "../crds/index.ts";
 import type { KubeApi } from "../kube/index.ts";
 import { rfc3339 } from "../kube/index.ts";
@@ -74,7 +75,7 @@ export async function pointsOfCopy(
   if (status?.lastSyncTime === undefined)
     throw new QuorateError("DataMissing", `${name} has no copy on its target yet; wait for its next run`);
   const guest = await client.get(GUESTS, { namespace, name: spec.guestName });
-  const volumes = (guest?.spec.volumes ?? []).filter(({ replicate }) => replicate !== false);
+  const volumes = (guest === undefined ? [] : volumesOf(guest)).filter(({ replicate }) => replicate !== false);
   const annotate = (value: string | null) =>
     client.mergePatch(
       REPLICATION_JOBS,

@@ -1,5 +1,5 @@
 import type { Duplex } from "node:stream";
-import type { GuestKey } from "./driver.ts";
+import type { GuestKey } from "./names.ts";
 
 /** The consoles of one driver's guests on this host. */
 export interface ConsoleAccess {

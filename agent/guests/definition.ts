@@ -1,4 +1,4 @@
-import { bytesOf, type Guest } from "../../crds/index.ts";
+import { bytesOf, type Guest, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { GuestDefinition, GuestProcess } from "./driver.ts";
 import { SHAPES } from "./shapes.ts";
@@ -23,26 +23,18 @@ export function guestProcess(guest: Guest, namespace: string): GuestProcess | un
 /** The drivers' view of a guest. @throws QuorateError class user for what this version can't run. */
 export function guestDefinition(guest: Guest, namespace: string): GuestDefinition {
   const { machine, resources } = guest.spec;
-  const name = guest.metadata.name;
+  const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
-  const base = {
-    namespace,
-    name,
-    ...(guest.metadata.uid === undefined ? {} : { uid: guest.metadata.uid }),
-    vmid,
-    cpus: resources.cpu,
-    memoryBytes: bytesOf(resources.memory),
-    volumes: (guest.spec.volumes ?? []).map((volume) => ({
-      vmid,
-      volume: volume.name,
-      storage: volume.storageName,
-      sizeBytes: bytesOf(volume.size),
-      ...(volume.bootOrder === undefined ? {} : { bootOrder: volume.bootOrder }),
-    })),
-  };
+  const volumes = volumesOf(guest).map(({ name: volume, storageName: storage, size, bootOrder, bus }) => ({
+    ...{ vmid, volume, storage, sizeBytes: bytesOf(size) },
+    ...(bootOrder === undefined ? {} : { bootOrder }),
+    ...(bus === undefined ? {} : { bus }),
+  }));
+  const common = { vmid, cpus: resources.cpu, memoryBytes: bytesOf(resources.memory), volumes };
   for (const shape of SHAPES) {
-    const own = shape.definition(guest);
-    if (own !== undefined) return { ...base, ...own };
+    const process = shape.process(guest, namespace);
+    if (process !== undefined)
+      return { ...process, ...common, ...(uid === undefined ? {} : { uid }), spec: shape.spec(guest) };
   }
   const what = machine === undefined ? "containers" : `the ${machine.driver} driver`;
   throw new QuorateError(

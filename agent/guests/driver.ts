@@ -1,50 +1,48 @@
-import type { Guest } from "../../crds/index.ts";
+import type { Guest, GuestHardware, GuestVolume } from "../../crds/index.ts";
 import type { VolumeRef } from "../storage/index.ts";
+import type { ConsoleAccess } from "./console-access.ts";
+import type { GuestKey } from "./names.ts";
 
-/** Which guest: its namespace is its cluster. Neither part holds a dot. */
-export interface GuestKey {
-  readonly namespace: string;
-  readonly name: string;
-}
+export type { GuestKey } from "./names.ts";
 
-export interface NetworkDefinition {
-  readonly name: string;
-  readonly bridge: string;
-  /** Derived from cluster, vmid and name when absent, so that it stays the same. */
-  readonly macAddress?: string;
-}
-
-/** A QEMU machine. All names are names of files in the image folder of the host, never paths. */
-export interface MachineDefinition {
-  /** What the volume that it boots from is filled with when it is made. */
-  readonly image?: string;
-  readonly kernel?: string;
-  readonly initrd?: string;
-  readonly commandLine?: string;
-  readonly networks?: readonly NetworkDefinition[];
-  /** The QEMU guest agent runs inside. */
-  readonly agent?: boolean;
-}
-
-/** The data needed to find a guest on a host. Exactly one of `machine` and `service` is set. */
+/** The data needed to find a guest on a host. */
 export interface GuestProcess extends GuestKey {
-  readonly machine?: object;
-  readonly service?: { readonly unit: string };
+  /** The name of its driver. */
+  readonly driver: string;
+  /** The systemd unit that its processes are in. */
+  readonly unit: string;
 }
 
-/** The full definition of a guest for its host. */
-export interface GuestDefinition extends GuestProcess {
+export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus"> {
+  readonly sizeBytes: number;
+}
+
+/** The full definition of a guest for its host. Only its driver reads `spec`. */
+export interface GuestDefinition<Spec = unknown> extends GuestProcess {
   /** The uid of the Guest object. The guest's volumes carry it. */
   readonly uid?: string;
   readonly vmid: number;
   readonly cpus: number;
   readonly memoryBytes: number;
-  readonly volumes: readonly (VolumeRef & { readonly sizeBytes: number; readonly bootOrder?: number })[];
-  readonly machine?: MachineDefinition;
+  readonly volumes: readonly VolumeDefinition[];
+  readonly spec: Spec;
+}
+
+/** How the guests of one driver look in the API. Pure: finding a guest's definition needs no host. */
+export interface GuestShape<Spec = unknown> {
+  /** Undefined for guests of other drivers. */
+  process(guest: Guest, namespace: string): GuestProcess | undefined;
+  spec(guest: Guest): Spec;
 }
 
 /** `Unknown`: the state could not be determined. To avoid a second start, treat it as running. Silence alone never makes a guest `Stopped`. */
 export type GuestState = "Running" | "Paused" | "Starting" | "Stopping" | "Stopped" | "Unknown";
+
+/** Why a guest does not work. The reason is one of the condition Ready. The message has the cause and the remedy. */
+export interface GuestFault {
+  readonly reason: string;
+  readonly message: string;
+}
 
 export interface GuestStatus {
   readonly state: GuestState;
@@ -53,23 +51,55 @@ export interface GuestStatus {
   readonly startedAt?: string;
   /** The reason, if there is more to say: how the guest ended, or what did not answer. */
   readonly message?: string;
+  /** `Paused`: it waits for something, or has failed and is about to be ended. `Stopped`: its last run ended with this failure. */
+  readonly fault?: GuestFault;
+}
+
+/** What a closer look at a running guest shows. */
+export interface GuestDetails {
+  /** Fields of the spec whose change waits for the next start. */
+  readonly pendingChanges: readonly string[];
+  /** IPv4 first. */
+  readonly addresses: readonly string[];
+  /** Whether its guest agent answers. Absent without one. */
+  readonly agentAnswers?: boolean;
+  /** What is wrong on the host, and could not be repaired. */
+  readonly fault?: GuestFault;
+}
+
+export type DeviceNumber = readonly [major: number, minor: number];
+
+/** A volume that is active on this host. */
+export interface Disk {
+  readonly volume: string;
+  readonly path: string;
+  /** It is to be opened with O_DIRECT. */
+  readonly direct: boolean;
+  /** Absent for a file. */
+  readonly device?: DeviceNumber;
+}
+
+/** Read-only files of the host that a guest gets beside its disks. */
+export interface Media {
+  /** By the name of the drive. */
+  readonly cds?: Readonly<Record<string, string>>;
+  /** The seed disk of cloud-init. */
+  readonly seed?: string;
+}
+
+export interface StartOptions {
+  /** One for each volume of the definition. */
+  readonly disks: readonly Disk[];
+  readonly media?: Media;
+  readonly signal?: AbortSignal;
+  /** Called when everything is ready, right before the process starts, with the virtual hardware that it gets. If it throws, the start ends. */
+  readonly launch?: (hardware?: GuestHardware) => Promise<void>;
 }
 
 export interface StopOptions {
   /** How long the guest may take to shut itself down; 0: it is ended at once. */
   readonly timeoutSeconds: number;
   readonly signal?: AbortSignal;
-}
-
-/** Ends a hold. May return a sentence for the log on how the guest was held. Errors: `NotResumed`, `SnapshotsTooSlow`. */
-export type LetGo = () => Promise<string | undefined> | Promise<void>;
-
-/** How the guests of one driver look in the API. Pure: finding a guest's definition needs no host. */
-export interface GuestShape {
-  /** The data needed to find the guest on a host. Undefined for guests of other drivers. */
-  process(guest: Guest, namespace: string): GuestProcess | undefined;
-  /** The driver's own part of the guest's definition. Undefined for guests of other drivers. */
-  definition(guest: Guest): Pick<GuestDefinition, "machine" | "service"> | undefined;
 }
 
 /** The guests that a driver finds, or expects, on this host. */
@@ -80,45 +110,38 @@ export interface Suspects {
   readonly nameless: readonly string[];
 }
 
-/** Runs guests of one kind as units of the host: they outlive the agent. */
-export interface GuestDriver {
-  /** Whether this driver runs the guest. */
-  runs(guest: GuestProcess): boolean;
+/** How a guest was held for a snapshot. */
+export interface Held {
+  /** `Frozen`: its file systems are clean. `Crash`: the disks are as after a power cut. */
+  readonly consistency: "Frozen" | "Crash" | "Stopped";
+  /** A sentence for the log. */
+  readonly note?: string;
+}
 
-  /** The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is `Unknown`. */
-  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;
+/** Ends a hold. Errors: `NotResumed`, `SnapshotsTooSlow`. */
+export type LetGo = () => Promise<Held | undefined> | Promise<void>;
 
-  /**
-   * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the guest, with the guest's
-   * lock held. Errors: `DataMissing`, `NotWritable`, `StorageMissing`, `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
-   * @param launch called when everything is ready, right before the process starts. If it throws, the start ends.
-   */
-  start(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void>;
-
-  /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
-  stop(guest: GuestDefinition, options: StopOptions): Promise<void>;
-
+/** Holds running guests still for snapshots. */
+export interface Quiescer<Spec> {
   /**
    * Keeps the guest from writing until the returned function is called, or for about a second. Waits for other holds of the guest. Does nothing
    * for a stopped guest.
    * @param level `Freeze`: as well as it can, for one atomic snapshot. `Pause`: for certain, or this or the returned function throws.
    */
-  quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo>;
+  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<LetGo>;
+  /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
+  resumeForgotten(guest: GuestKey): Promise<boolean>;
+}
 
-  /** Whether `quiesce` with `Pause` works for a running guest. */
-  readonly canPause: boolean;
+/** What a volume is filled with when it is made: an image by its name, or a file of the host. */
+export type VolumeContent = { readonly image: string } | { readonly file: string };
 
-  /** In what way started guests are less confined than they should be. Empty: they are fully confined. */
-  readonly confinement?: { readonly problem?: string } | undefined;
+/** Runs guests of one kind as units of the host: they outlive the agent. All members that are not optional are the core. */
+export interface GuestDriver<Spec = unknown> {
+  readonly name: string;
 
-  /** The image that the volume to boot from is filled with when it is made; undefined: none. */
-  image?(guest: GuestDefinition): string | undefined;
-
-  /** The unit of the host that the guest's processes are in. */
-  unit(guest: GuestProcess): string;
-
-  /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
-  conflict?(guest: Guest): string | undefined;
+  /** All guests of this host, of all namespaces, that may have a process. Needs no knowledge of the cluster. @throws UnitUnknown */
+  running(): Promise<GuestProcess[]>;
 
   /**
    * Finds the guests that may run here, whether they are bound to this node or not. @throws QuorateError UnitUnknown when the host can't say it
@@ -126,18 +149,44 @@ export interface GuestDriver {
    */
   suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects>;
 
-  /** Units that may have a process of these guests, or of other guests of the namespace. @throws UnitUnknown */
-  runningUnits(namespace: string, guests: readonly GuestProcess[]): Promise<string[]>;
+  /** The states of the guests, in their order, from a single query. Never throws: a state that can't be determined is `Unknown`. */
+  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]>;
 
-  /** Units of all guests of this host, of all namespaces, that may have a process. Needs no knowledge of the cluster. @throws UnitUnknown */
-  remaining(): Promise<string[]>;
+  /**
+   * Starts the guest and resolves when it runs. A running guest is left alone. Call it only on the node that owns the guest, with the guest's
+   * lock held. Errors: `ImageMissing`, `InvalidDefinition`, `Locked`, `StartFailed`.
+   */
+  start(guest: GuestDefinition<Spec>, options: StartOptions): Promise<void>;
 
-  /** Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure. */
-  stopAll?(timeoutSeconds: number): Promise<void>;
+  /** Resolves only when the guest is certainly gone. Errors: `StopFailed`, `UnitUnknown`. */
+  stop(guest: GuestProcess, options: StopOptions): Promise<void>;
 
-  /** Resumes guests that a snapshot left paused or frozen. @returns their names */
-  resumeForgotten?(): Promise<string[]>;
+  /** Absent: its guests cannot be held, so their volumes need one atomic snapshot. */
+  readonly quiesce?: Quiescer<Spec>;
+
+  readonly console?: ConsoleAccess;
+
+  /** The host's own shutdown stops its guests gracefully. */
+  readonly stopsWithHost?: true;
+
+  /** In what way started guests are less confined than they should be. Empty: they are fully confined. */
+  readonly confinement?: { readonly problem?: string } | undefined;
+
+  /** Undefined: the new volume starts empty. */
+  content?(guest: GuestDefinition<Spec>, volume: string): Promise<VolumeContent | undefined>;
+
+  /**
+   * Brings a running guest in line with its definition as far as that works without a restart, and repairs what the host has changed under it.
+   * @param grow gives a volume the size of its definition on the storage
+   */
+  reconcile?(guest: GuestDefinition<Spec>, grow: (volume: VolumeDefinition) => Promise<void>): Promise<GuestDetails>;
+
+  /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
+  conflict?(guest: Guest): string | undefined;
 
   /** Regular maintenance, such as cutting logs that have grown. */
   upkeep?(): Promise<void>;
+
+  /** Closes its connections to guests. They run on. */
+  close?(): void;
 }

@@ -57,7 +57,6 @@ class SlowHost {
   guests: readonly Guest[] = [];
   readonly services = new SlowServices({
     host: this.host,
-    storage: () => undefined,
     ownerOfUnit: (unit) => this.guests.find(({ spec }) => spec.service?.unit === unit)?.metadata.name,
   });
   readonly drivers = new Guests({ host: this.host, storage: () => undefined, drivers: [this.services] });

@@ -8,6 +8,7 @@ import {
   type GuestVolumeStatus,
   NOT_CONFIRMED,
   type RunningGuests,
+  volumesOf,
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
@@ -210,7 +211,7 @@ export class GuestWatch {
     const before = guest.status?.conditions?.find((each) => each.type === "Ready");
     const taken = this.#options.drivers.conflict(guest);
     // A volume that was added to the spec is not among them before the next start. It has no disk yet.
-    const { volumes = [] } = (await this.#options.memory.complete(guest, running)).status ?? {};
+    const { volumes = [], hardware } = (await this.#options.memory.complete(guest, running)).status ?? {};
     const status = running && taken === undefined ? ("True" as const) : ("False" as const);
     return {
       observedGeneration: guest.metadata.generation ?? 0,
@@ -221,6 +222,7 @@ export class GuestWatch {
       // The start time of that run. A node that takes the guest over sees from it whether the guest ran elsewhere in the meantime.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...(volumes.length === 0 ? {} : { volumes }),
+      ...(hardware === undefined ? {} : { hardware }),
       conditions: [
         {
           type: "Ready",
@@ -250,9 +252,9 @@ export class GuestWatch {
  * The guest has disks for all volumes of its spec now. So none is ever made a second time. A volume that was taken out of the spec stays in the
  * status, because its disk stays, too. Its newest data are where the guest ran with it.
  */
-function volumesAtStart({ spec, status }: Guest): Pick<GuestStatus, "volumes"> {
-  const { volumes: known = [], lastNodeName } = status ?? {};
-  const given = (spec.volumes ?? []).map(({ name, storageName, size }): GuestVolumeStatus => {
+function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
+  const { volumes: known = [], lastNodeName } = guest.status ?? {};
+  const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
     const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? {};
     return { name, storageName, size, ...before };
   });

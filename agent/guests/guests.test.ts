@@ -23,9 +23,9 @@ describe("all guests of a host", () => {
     const driver = new PlayedDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
     const definition = guestDefinition(web, "lab");
-    await guests.start(definition);
+    await guests.start(definition, { disks: [] });
     assert.deepEqual(await guests.here([web], "lab", "n1"), new Map([["web", { state: "Running" }]]));
-    assert.deepEqual(await guests.remaining(), ["web"]);
+    assert.deepEqual(await guests.remaining(), ["lab.web"]);
     assert.deepEqual(await guests.runningUnits("lab", []), ["played-web.service"]);
     assert.equal(guests.canPause(definition), true);
     assert.equal(guests.conflict(web), undefined);
@@ -39,7 +39,7 @@ describe("all guests of a host", () => {
     using host = new FakeHost();
     const driver = new PlayedDriver();
     const guests = new Guests({ host, storage: () => undefined, drivers: [driver] });
-    driver.running.add("web").add("gone");
+    driver.started.add("web").add("gone");
     const elsewhere = guest("web", { service: { unit: "web.service" } }, "n2");
     const here = await guests.here([elsewhere], "lab", "n1");
     assert.deepEqual([...here.keys()].sort(), ["gone", "web"]);
@@ -50,12 +50,11 @@ describe("all guests of a host", () => {
     using host = new FakeHost();
     const [first, second] = [new PlayedDriver(), new PlayedDriver()];
     const seen: string[][] = [];
-    first.running.add("web");
+    first.started.add("web");
     second.suspects = async (guests) => {
       seen.push(guests.map(({ metadata }) => metadata.name));
       return { ask: [], nameless: [] };
     };
-    second.runs = () => false;
     const guests = new Guests({ host, storage: () => undefined, drivers: [first, second] });
     await guests.here([web, guest("db", { service: { unit: "db.service" } }, "n2")], "lab", "n1");
     assert.deepEqual(seen, [["db"]]);
@@ -63,17 +62,15 @@ describe("all guests of a host", () => {
 
   it("get disks for their new volumes only, and the image on the one that they boot from", async () => {
     using host = new FakeHost();
-    host.on(["test", "-f"], "");
     const made: string[] = [];
     const storage = {
       ensureVolume: async ({ volume }: { volume: string }, { image = "empty" }: { image?: string }) =>
         void made.push(`${volume}: ${image}`),
     } as unknown as StorageDriver;
-    const driver = Object.assign(new PlayedDriver(), { image: () => "debian-12" });
-    const guests = new Guests({ host, storage: () => storage, drivers: [driver] });
+    const guests = new Guests({ host, storage: () => storage });
+    const machine = { driver: "QEMU", image: "debian-12" };
     const volume = (name: string, more: object = {}) => ({ name, storageName: "tank", size: "1Gi", ...more });
-    const definitionOf = (...volumes: object[]) =>
-      guestDefinition({ ...web, spec: { ...web.spec, volumes } } as Guest, "lab");
+    const definitionOf = (...volumes: object[]) => guestDefinition(guest("vm", { machine, volumes }), "lab");
     await guests.provision(definitionOf(volume("root"), volume("data")), new Set(["root", "data"]));
     await guests.provision(definitionOf(volume("root"), volume("data")), new Set(["data"]));
     await guests.provision(definitionOf(volume("data"), volume("root", { bootOrder: 9 })), new Set(["root", "data"]));
@@ -81,14 +78,11 @@ describe("all guests of a host", () => {
     assert.deepEqual(made, [`root: ${image}`, "data: empty", "data: empty", "data: empty", `root: ${image}`]);
   });
 
-  it("that no driver, or more than one, would run are refused", async () => {
+  it("that no driver would run are refused", async () => {
     using host = new FakeHost();
     const guests = new Guests({ host, storage: () => undefined });
-    const both = { namespace: "lab", name: "web", machine: {}, service: { unit: "web.service" } };
-    assert.deepEqual(
-      (await guests.states([{ namespace: "lab", name: "none" }, both])).map(({ state }) => state),
-      ["Unknown", "Unknown"],
-    );
+    const [told] = await guests.states([{ namespace: "lab", name: "web", driver: "Other", unit: "web.service" }]);
+    assert.equal(told?.state, "Unknown");
     assert.equal(guestProcess(guest("box", { container: {} }), "lab"), undefined);
     assert.throws(() => guestDefinition(guest("box", { container: {} }), "lab"), { reason: "NotSupported" });
     assert.throws(() => guestDefinition(guest("vm", { machine: { driver: "Libvirt" } }), "lab"), {

@@ -1,14 +1,27 @@
 import type { Guest } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, LetGo, StopOptions } from "./driver.ts";
+import type { StorageDriver } from "../storage/index.ts";
+import type { ConsoleAccess } from "./console-access.ts";
+import type {
+  GuestDefinition,
+  GuestDetails,
+  GuestDriver,
+  GuestProcess,
+  GuestStatus,
+  LetGo,
+  StartOptions,
+  StopOptions,
+} from "./driver.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";
 import { type DriversOptions, openDrivers } from "./registry.ts";
-import { bootVolumes, storageOf } from "./volumes.ts";
-
-const TIMEOUT_MS = 15_000;
+import { storageOf } from "./volumes.ts";
 
 export interface GuestsOptions extends DriversOptions {
+  /** The storages this node has. */
+  readonly storage: (name: string) => StorageDriver | undefined;
+  /** The path of the raw file of an image. Default: the file of that name in the image folder. @throws StartRefused while it is not ready */
+  readonly image?: (name: string) => Promise<string>;
   /** Replaces the drivers of this version. */
   readonly drivers?: readonly GuestDriver[];
 }
@@ -46,23 +59,46 @@ export class Guests {
   }
 
   /** See `GuestDriver.start`. */
-  async start(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    await this.#driver(guest).start(guest, signal, launch);
+  async start(guest: GuestDefinition, options: StartOptions): Promise<void> {
+    await this.#driver(guest).start(guest, options);
   }
 
   /** See `GuestDriver.stop`. */
-  async stop(guest: GuestDefinition, options: StopOptions): Promise<void> {
+  async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
     await this.#driver(guest).stop(guest, options);
   }
 
-  /** See `GuestDriver.quiesce`. */
+  /** See `Quiescer.hold`. @throws QuorateError CannotPause for a running guest whose driver cannot hold it */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
-    return this.#driver(guest).quiesce(guest, level);
+    const { quiesce } = this.#driver(guest);
+    if (quiesce !== undefined) return quiesce.hold(guest, level);
+    const [told] = await this.states([guest]);
+    if (told?.state === "Stopped") return async () => ({ consistency: "Stopped" }) as const;
+    if (level === "Freeze") return async () => ({ consistency: "Crash" }) as const;
+    if (told?.state === "Unknown" && told.message !== undefined)
+      throw new QuorateError("UnitUnknown", `whether guest "${guest.name}" runs is not known: ${told.message}`);
+    throw new QuorateError(
+      "CannotPause",
+      `guest "${guest.name}" is a ${guest.driver.toLowerCase()}, which cannot be paused, and its volumes cannot be snapshotted at one moment: on several storages, or on userland ZFS, the snapshots would show different moments. Keep one volume for it, or all on one storage with kernel ZFS, or set replicate: false on the others`,
+    );
   }
 
   /** Whether snapshots of several volumes can show the same moment while the guest runs. */
   canPause(guest: GuestProcess): boolean {
-    return this.#driver(guest).canPause;
+    return this.#driver(guest).quiesce !== undefined;
+  }
+
+  /** Undefined for a guest that has no console. */
+  console(guest: GuestProcess): ConsoleAccess | undefined {
+    return this.#driver(guest).console;
+  }
+
+  /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */
+  async reconcile(guest: GuestDefinition): Promise<GuestDetails> {
+    const details = await this.#driver(guest).reconcile?.(guest, async (ref) => {
+      await storageOf(guest, ref, this.#options.storage).grow(ref, ref.sizeBytes);
+    });
+    return details ?? { pendingChanges: [], addresses: [] };
   }
 
   /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
@@ -101,38 +137,39 @@ export class Guests {
     return this.#drivers.find(({ confinement }) => confinement !== undefined)?.confinement;
   }
 
-  /** See `GuestDriver.runningUnits`. */
+  /** Units that may have a process of these guests, or of other guests of the namespace. @throws UnitUnknown */
   async runningUnits(namespace: string, guests: readonly GuestProcess[]): Promise<string[]> {
-    const units: string[] = [];
-    for (const driver of this.#drivers) units.push(...(await driver.runningUnits(namespace, guests)));
-    return units;
+    const known = new Set(guests.map(({ unit }) => unit));
+    const running = await this.#running(this.#drivers);
+    return running.filter((guest) => guest.namespace === namespace || known.has(guest.unit)).map(({ unit }) => unit);
   }
 
-  /** See `GuestDriver.remaining`. */
+  /** The names of all guests of this host, of all namespaces, that may have a process. @throws UnitUnknown */
   async remaining(): Promise<string[]> {
-    const names: string[] = [];
-    for (const driver of this.#drivers) names.push(...(await driver.remaining()));
-    return names;
+    return (await this.#running(this.#drivers)).map(labelOf);
   }
 
-  /** See `GuestDriver.stopAll`. */
+  /** Stops all guests that would not end by themselves with the host. Tries all of them, then throws the first failure. */
   async stopMachines(timeoutSeconds: number): Promise<void> {
-    await eachOf(this.#drivers, async (driver) => driver.stopAll?.(timeoutSeconds));
+    const running = await this.#running(this.#drivers.filter(({ stopsWithHost }) => stopsWithHost !== true));
+    await eachOf(running, (guest) => this.stop(guest, { timeoutSeconds }));
   }
 
   /**
-   * Makes the disks of new volumes. Existing data is never touched. The volume that the guest boots from is filled from its image: the file
-   * of that name in the image folder, or that name with `.raw`.
+   * Makes the disks of new volumes. Existing data is never touched. Nothing is made before the content of all of them is there.
    * @param fresh names of the volumes that never had a disk
    */
   async provision(guest: GuestDefinition, fresh: ReadonlySet<string>): Promise<void> {
-    const [boots] = bootVolumes(guest.volumes);
-    for (const ref of guest.volumes) {
-      if (!fresh.has(ref.volume)) continue;
-      const storage = storageOf(guest, ref, this.#options.storage);
-      const wanted = ref === boots ? this.#driver(guest).image?.(guest) : undefined;
-      const image = wanted === undefined ? undefined : await this.#image(wanted);
-      await storage.ensureVolume(ref, {
+    const { storage, image: resolve = imageFile } = this.#options;
+    const refs = guest.volumes.filter(({ volume }) => fresh.has(volume));
+    const images: (string | undefined)[] = [];
+    for (const { volume } of refs) {
+      const content = await this.#driver(guest).content?.(guest, volume);
+      images.push(content && ("file" in content ? content.file : await resolve(content.image)));
+    }
+    for (const [i, ref] of refs.entries()) {
+      const image = images[i];
+      await storageOf(guest, ref, storage).ensureVolume(ref, {
         sizeBytes: ref.sizeBytes,
         ...(image === undefined ? {} : { image }),
         ...(guest.uid === undefined ? {} : { guest: guest.uid }),
@@ -140,16 +177,25 @@ export class Guests {
     }
   }
 
-  /** See `GuestDriver.resumeForgotten`. An agent calls it first of all, and then every few seconds. */
+  /**
+   * Resumes guests that a snapshot left paused or frozen. An agent calls it first of all, and then every few seconds. A guest that does not
+   * answer does not hold up the others. @returns their names
+   */
   async resumeForgotten(): Promise<string[]> {
-    const resumed: string[] = [];
-    for (const driver of this.#drivers) resumed.push(...((await driver.resumeForgotten?.()) ?? []));
-    return resumed;
+    const running = await this.#running(this.#drivers.filter(({ quiesce }) => quiesce !== undefined));
+    const resumed = await Promise.all(
+      running.map((guest) =>
+        this.#driver(guest)
+          .quiesce?.resumeForgotten(guest)
+          .catch(() => false),
+      ),
+    );
+    return running.filter((_, i) => resumed[i]).map(labelOf);
   }
 
   /** What these guests use of this host, by name; those that do not run here are left out. */
   async loads(guests: readonly GuestProcess[]): Promise<Map<string, UnitLoad>> {
-    const units = new Map(guests.map((guest) => [this.#driver(guest).unit(guest), guest.name]));
+    const units = new Map(guests.map((guest) => [guest.unit, guest.name]));
     const loads = await unitLoads(this.#options.host, [...units.keys()]);
     return new Map([...loads].map(([unit, load]) => [units.get(unit) ?? unit, load]));
   }
@@ -159,26 +205,26 @@ export class Guests {
     await eachOf(this.#drivers, async (driver) => driver.upkeep?.());
   }
 
-  async #image(name: string): Promise<string> {
-    for (const path of [imageFile(name), `${imageFile(name)}.raw`]) {
-      const { exitCode } = await this.#options.host.run("test", ["-f", path], {
-        timeoutMs: TIMEOUT_MS,
-        exitCodes: [0, 1],
-      });
-      if (exitCode === 0) return path;
-    }
-    throw new QuorateError(
-      "ImageMissing",
-      `no ${imageFile(name)} (nor .raw) on this node; put it there or correct the guest's image`,
-    );
+  /** See `GuestDriver.close`. */
+  close(): void {
+    for (const driver of this.#drivers) driver.close?.();
+  }
+
+  async #running(drivers: readonly GuestDriver[]): Promise<GuestProcess[]> {
+    const running: GuestProcess[] = [];
+    for (const driver of drivers) running.push(...(await driver.running()));
+    return running;
   }
 
   #driver(guest: GuestProcess): GuestDriver {
-    const [driver, ...others] = this.#drivers.filter((each) => each.runs(guest));
-    if (driver === undefined || others.length > 0)
-      throw invalid(`guest "${guest.name}" must be exactly one of machine and service`);
+    const driver = this.#drivers.find(({ name }) => name === guest.driver);
+    if (driver === undefined) throw invalid(`guest "${guest.name}": this host has no driver ${guest.driver}`);
     return driver;
   }
+}
+
+function labelOf({ namespace, name, unit }: GuestProcess): string {
+  return name === "" ? unit : `${namespace}.${name}`;
 }
 
 /** Tries all at the same time, then throws the first failure. */

@@ -1,12 +1,24 @@
 /** Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line in registry.ts. */
+export type { ConsoleAccess } from "./console-access.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
-export type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, LetGo, Suspects } from "./driver.ts";
+export type {
+  GuestDefinition,
+  GuestDriver,
+  GuestProcess,
+  GuestStatus,
+  LetGo,
+  Media,
+  Quiescer,
+  Suspects,
+} from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
 export { GuestHold } from "./hold.ts";
 export { HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad } from "./node-load.ts";
-export { asUser, HostConfinement } from "./qemu/index.ts";
+export { asUser, HostConfinement, MachineSupport, machineProcess } from "./qemu/index.ts";
+export { serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";
+export { activateVolumes } from "./volumes.ts";

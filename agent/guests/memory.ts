@@ -1,5 +1,6 @@
-import type { Guest, GuestVolumeStatus } from "../../crds/index.ts";
+import { type Guest, type GuestVolumeStatus, volumesOf } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
+import { HardwareRecords } from "./hardware-records.ts";
 
 const FOLDER = "/var/lib/quorate/guests";
 
@@ -61,6 +62,7 @@ function parse(text: string): GuestMemory | undefined {
 
 /** The memory of one host, as an agent uses it all the time. Each file is read once. */
 export class HostMemory {
+  readonly hardware: HardwareRecords;
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, GuestMemory | undefined>();
@@ -68,10 +70,12 @@ export class HostMemory {
   constructor(host: Host, namespace: string) {
     this.#host = host;
     this.#namespace = namespace;
+    this.hardware = new HardwareRecords(host, namespace);
   }
 
   /** Writes what the Guest says, if that is new. */
   async keep(guest: Guest): Promise<void> {
+    await this.hardware.keep(guest);
     const memory = memoryOf(guest);
     if (memory === undefined || JSON.stringify(memory) === JSON.stringify(await this.#read(memory.guest))) return;
     await remember(this.#host, this.#namespace, memory);
@@ -79,7 +83,7 @@ export class HostMemory {
   }
 
   /**
-   * The Guest with all volumes that it ever ran with in its status. A status that was lost, or that came from a backup, may lack some.
+   * The Guest with all volumes that it ever ran with, and its hardware, in its status. A status that was lost, or that came from a backup, may lack some.
    * @param runs the guest runs on this host. Then this host knows best with which volumes.
    */
   async complete(guest: Guest, runs: boolean): Promise<Guest> {
@@ -87,7 +91,9 @@ export class HostMemory {
     const here = (await this.#of(guest))?.volumes ?? (runs && said.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, said] : [said, here];
     const volumes = [...best, ...other.filter(({ name }) => !best.some((known) => known.name === name))];
-    return volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
+    const known = volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
+    const hardware = await this.hardware.of(known);
+    return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
   }
 
   /** The name of a guest may be used again. Then its vmid or its uid is another one. */
@@ -105,6 +111,6 @@ export class HostMemory {
 }
 
 /** Nobody knows which volumes a running guest has. So none of them is taken for new. */
-function presumed({ spec }: Guest): GuestVolumeStatus[] {
-  return (spec.volumes ?? []).map(({ name }) => ({ name }));
+function presumed(guest: Guest): GuestVolumeStatus[] {
+  return volumesOf(guest).map(({ name }) => ({ name }));
 }

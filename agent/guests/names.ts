@@ -1,6 +1,11 @@
 import { createHash } from "node:crypto";
 import { QuorateError } from "../../lib/errors.ts";
-import type { GuestKey } from "./driver.ts";
+
+/** Which guest: its namespace is its cluster. Neither part holds a dot. */
+export interface GuestKey {
+  readonly namespace: string;
+  readonly name: string;
+}
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 const FILE = /^[A-Za-z0-9][A-Za-z0-9_+.-]{0,127}$/;

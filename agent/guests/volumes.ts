@@ -1,35 +1,38 @@
+import { STATE_VOLUMES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import type { StorageDriver, VolumeRef } from "../storage/index.ts";
-import type { GuestDefinition } from "./driver.ts";
+import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
 
-/**
- * The volumes from which a guest boots, in the order in which they are tried: those with a `bootOrder`, or the first one of the list if none has
- * one.
- */
-export function bootVolumes<T extends { readonly bootOrder?: number }>(volumes: readonly T[]): T[] {
-  const ordered = volumes.filter(({ bootOrder }) => bootOrder !== undefined);
-  if (ordered.length === 0) return volumes.slice(0, 1);
-  return ordered.sort((a, b) => (a.bootOrder ?? 0) - (b.bootOrder ?? 0));
-}
+type FindStorage = (name: string) => StorageDriver | undefined;
 
 /** The storage of one of the guest's volumes on this host. @throws QuorateError StorageMissing */
-export function storageOf(
-  guest: GuestDefinition,
-  ref: VolumeRef,
-  find: (name: string) => StorageDriver | undefined,
-): StorageDriver {
+export function storageOf(guest: GuestDefinition, ref: VolumeRef, find: FindStorage): StorageDriver {
   const storage = find(ref.storage);
   if (storage !== undefined) return storage;
   throw new QuorateError("StorageMissing", `storage "${ref.storage}" of guest "${guest.name}" is not on this node`);
 }
 
-export type DeviceNumber = readonly [major: number, minor: number];
+/**
+ * Makes each volume this node's own, writable, and as large as its definition. Only the guest's owner may call it.
+ * Errors: `StorageMissing`, and those of `StorageDriver.activate`.
+ */
+export async function activateVolumes(host: Host, guest: GuestDefinition, find: FindStorage): Promise<Disk[]> {
+  const disks: Disk[] = [];
+  for (const ref of guest.volumes) {
+    const storage = storageOf(guest, ref, find);
+    const { path, direct } = await storage.activate(ref, guest.uid);
+    // The size of a TPM's state is swtpm's business. A volume that cannot grow must not keep its guest from starting; the driver reports it.
+    if (ref.volume !== STATE_VOLUMES.tpm) await storage.grow(ref, ref.sizeBytes).catch(() => false);
+    const device = path.startsWith("/dev/") ? await deviceNumber(host, path) : undefined;
+    disks.push({ volume: ref.volume, path, direct, ...(device === undefined ? {} : { device }) });
+  }
+  return disks;
+}
 
-/** The block device that a volume's path leads to at the moment. Undefined if the volume is a file. */
-export async function blockDevice(host: Host, path: string): Promise<DeviceNumber | undefined> {
-  if (!path.startsWith("/dev/")) return undefined;
+/** The device that a path leads to at the moment. Undefined if it is no device. */
+export async function deviceNumber(host: Host, path: string): Promise<DeviceNumber | undefined> {
   const { stdout } = await host.run("stat", ["-L", "-c", "%F:%t:%T", "--", path], { timeoutMs: 15_000 });
-  const [type, major = "", minor = ""] = stdout.split(":");
-  return type === "block special file" ? [Number.parseInt(major, 16), Number.parseInt(minor, 16)] : undefined;
+  const [type = "", major = "", minor = ""] = stdout.split(":");
+  return type.endsWith("special file") ? [Number.parseInt(major, 16), Number.parseInt(minor, 16)] : undefined;
 }

@@ -1,4 +1,4 @@
-import type { Guest } from "../../crds/index.ts";
+import { type Guest, volumesOf } from "../../crds/index.ts";
 import type { StorageDriver } from "../storage/index.ts";
 
 /**
@@ -7,14 +7,14 @@ import type { StorageDriver } from "../storage/index.ts";
  * @returns the names of the volumes that were given
  */
 export async function giveAdopted(
-  { metadata, spec, status }: Guest,
+  guest: Guest,
   storage: (name: string) => StorageDriver | undefined,
 ): Promise<string[]> {
-  const { adoptedFrom = [], vmid } = status ?? {};
-  const { uid } = metadata;
+  const { adoptedFrom = [], vmid } = guest.status ?? {};
+  const { uid } = guest.metadata;
   if (adoptedFrom.length === 0 || vmid === undefined || uid === undefined) return [];
   const given: string[] = [];
-  for (const volume of spec.volumes ?? []) {
+  for (const volume of volumesOf(guest)) {
     const id = { vmid, volume: volume.name };
     if ((await storage(volume.storageName)?.giveTo(id, adoptedFrom, uid)) === true) given.push(volume.name);
   }

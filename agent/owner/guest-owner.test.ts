@@ -488,7 +488,7 @@ class Announced {
       drivers: {
         states: async () => [{ state }],
         provision: async () => void log.push(`made on ${node}`),
-        start: async (_definition: unknown, _signal: unknown, launch?: () => Promise<void>) => {
+        start: async (_definition: unknown, { launch }) => {
           if (this.unfit.has(node)) throw new QuorateError("ImageMissing", `no kernel on ${node}`);
           await launch?.();
           this.said.push("start");
@@ -584,7 +584,7 @@ describe("a start", () => {
     using n2 = new FakeHost();
     const log: string[] = [];
     const guests = new Announced(first());
-    await guests.owner("n1", n1, log).start("web1", "u1", abort);
+    await withVolume(guests.owner("n1", n1, log), { snapshots: [] }).start("web1", "u1", abort);
     guests.bind("n2");
     const there = guests.owner("n2", n2, log);
     there.storages.played = () => ({

@@ -1,10 +1,12 @@
-import { type Guest, isNewestOn, type VmidTwins, vmidNotUnique } from "../../crds/index.ts";
+import { type Guest, type GuestHardware, isNewestOn, type VmidTwins, vmidNotUnique } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import {
+  activateVolumes,
   type GuestDefinition,
   type Guests,
   guestDefinition,
   type HostMemory,
+  type Media,
   StartRefused,
   vmidOf,
 } from "../guests/index.ts";
@@ -16,6 +18,8 @@ import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-
 export interface GuestOwnerOptions extends StartDisksOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly memory: HostMemory;
+  /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
+  readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
   readonly guest: (name: string) => Guest | undefined;
   /** Whether the present Cluster object has taken over this host. A restored object has not, until a person consents [true]. */
   readonly isAdopted?: () => boolean;
@@ -76,7 +80,7 @@ export class GuestOwner {
   }
 
   /**
-   * Works on the disks of a guest that has no process here. Meanwhile it is neither started, nor moved, nor replicated.
+   * Replaces disks of a guest that has no process here. Meanwhile it is neither started, nor moved, nor replicated.
    * @throws QuorateError NotStopped; GuestNotFound
    */
   async whileStopped(name: string, work: () => Promise<void>): Promise<void> {
@@ -88,39 +92,44 @@ export class GuestOwner {
     try {
       if (await this.#runsHere(guestDefinition(this.#known(name), namespace))) throw notStopped();
       const release = await this.#claim(name, node, AbortSignal.timeout(CLAIM_WITHIN_MS));
-      await work().finally(release);
+      await this.#options.memory.hardware.endGeneration(this.#known(name)).then(work).finally(release);
     } finally {
       this.#busy.delete(name);
     }
   }
 
   async #start(name: string, command: string, signal: AbortSignal): Promise<void> {
+    const { host, namespace, memory, storages, drivers } = this.#options;
     const permit = this.#options.permit();
     this.#requireAdopted(name);
     const guest = await permit.confirm(name, command);
-    const definition = guestDefinition(guest, this.#options.namespace);
-    if (await this.#runsHere(definition)) return;
+    if (await this.#runsHere(guestDefinition(guest, namespace))) return;
     this.#requireOwnVmid(name);
-    await this.#options.abortReceives(definition.vmid);
-    await giveAdopted(guest, (storage) => this.#options.storages.of(storage));
-    await prepareDisks(await this.#options.memory.complete(guest, false), this.#options);
+    const media = (await this.#options.media?.(guest, signal)) ?? {};
+    const storage = (of: string) => storages.of(of);
+    await this.#options.abortReceives(vmidOf(guest));
+    await giveAdopted(await memory.complete(guest, false), storage);
+    if (await prepareDisks(await memory.complete(guest, false), this.#options))
+      await memory.hardware.endGeneration(guest);
+    const definition = guestDefinition(await memory.complete(guest, false), namespace);
     // The guest counts as having run here only once it has a process. If the process can't be started, the newest data are still on the previous
     // node.
-    const launch = async () => {
+    const launch = async (hardware?: GuestHardware) => {
       const now = await permit.confirm(name, command, guest);
       // A volume that was added to the spec meanwhile has no disk yet.
-      await permit.intend({ ...now, spec: guest.spec });
+      await permit.intend({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
       this.#requireAdopted(name);
       this.#requireOwnVmid(name);
     };
     try {
       await permit.announce(name, signal);
       await permit.confirm(name, command, guest);
-      await this.#options.drivers.start(definition, signal, launch);
+      const disks = await activateVolumes(host, definition, storage);
+      await drivers.start(definition, { disks, media, signal, launch });
     } finally {
       permit.ended(name);
     }
-    await removeTakeOver(this.#options.host, this.#options.namespace, name);
+    await removeTakeOver(host, namespace, name);
   }
 
   /** Asks the host now, because an earlier answer may be older than a start. @throws StartRefused when it does not say it */
@@ -138,7 +147,7 @@ export class GuestOwner {
     if (guest === undefined) {
       throw new QuorateError(
         "GuestNotFound",
-        `Guest "${name}" is not known on ${this.#options.node}, so how to stop it is not`,
+        `cannot stop Guest "${name}": ${this.#options.node} has no definition for it`,
       );
     }
     const definition = guestDefinition(guest, this.#options.namespace);
@@ -228,6 +237,11 @@ export class GuestOwner {
       }
       if (guest.status?.nodeName === node && here.includes(name)) await memory.keep(await memory.complete(guest, true));
     }
+  }
+
+  /** Stores the virtual hardware of all these guests on this host, wherever they run. */
+  async keepHardware(guests: readonly Guest[]): Promise<void> {
+    for (const guest of guests) await this.#options.memory.hardware.keep(guest);
   }
 
   #requireAdopted(name: string): void {

@@ -51,7 +51,7 @@ async function move(object: Guest, clock = new ManualClock()): Promise<void> {
     namespace: "lab",
     drivers: {
       stop: async () => void calls.push("stop"),
-      canPause: ({ service }: GuestProcess) => service === undefined,
+      canPause: ({ driver }: GuestProcess) => driver === "QEMU",
     } as unknown as Guests,
     guest: () => ({ ...object, status: { ...object.status, nodeName: bound } }),
     abortReceives: async () => undefined,

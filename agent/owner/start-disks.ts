@@ -8,6 +8,7 @@ import {
   newVolumes,
   nodeOfDisk,
   PROVISIONED_ANNOTATION,
+  volumesOf,
 } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -31,19 +32,22 @@ export interface StartDisksOptions {
 /**
  * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is reported.
  * @param told with all volumes in its status that the guest is known to have run with
+ * @returns whether the guest goes on from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
-export async function prepareDisks(told: Guest, options: StartDisksOptions): Promise<void> {
+export async function prepareDisks(told: Guest, options: StartDisksOptions): Promise<boolean> {
   const guest = await withCopies(told, options);
   const fresh = newVolumes(guest);
+  let isFromCopies = false;
   // The disks that there must be come first. If one is missing, nothing is made.
-  if (fresh.size < (guest.spec.volumes ?? []).length) {
+  if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
-    await takeOver(guest, options);
+    isFromCopies = await takeOver(guest, options);
   }
-  if (fresh.size === 0) return;
+  if (fresh.size === 0) return isFromCopies;
   await options.drivers.provision(guestDefinition(guest, options.namespace), fresh);
   options.log.info({ guest: guest.metadata.name, volumes: [...fresh] }, "new volumes have their disks");
+  return isFromCopies;
 }
 
 /**
@@ -54,7 +58,7 @@ async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promis
   if (!hadDisks(guest)) return guest;
   const fresh = newVolumes(guest);
   const copied: GuestVolumeStatus[] = [];
-  for (const { name, storageName } of guest.spec.volumes ?? []) {
+  for (const { name, storageName } of volumesOf(guest)) {
     if (!fresh.has(name)) continue;
     const states = await storages.of(storageName)?.inspect([{ vmid: vmidOf(guest), volume: name }]);
     if (states?.[0]?.replicaOf !== undefined) copied.push({ name });
@@ -66,21 +70,22 @@ async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promis
 /** Another guest may have had this vmid. Its disks are never used for this guest. */
 async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promise<void> {
   const vmid = vmidOf(guest);
-  for (const { name, storageName } of guest.spec.volumes ?? [])
+  for (const { name, storageName } of volumesOf(guest))
     await storages.of(storageName)?.requireGuest({ vmid, volume: name }, guest.metadata.uid);
 }
 
 /**
  * Volumes with which the guest last ran on another node start only from replicated copies, all from the same run. An old disk that it left here
  * lacks everything that it wrote since. And volumes of two runs would be a mixture that never existed.
+ * @returns whether there are such volumes
  */
-async function takeOver(guest: Guest, options: StartDisksOptions): Promise<void> {
+async function takeOver(guest: Guest, options: StartDisksOptions): Promise<boolean> {
   const { node, host, namespace, clock, log, storages } = options;
   const replicas = await fromElsewhere(guest, options);
-  if (replicas.length === 0) return;
+  if (replicas.length === 0) return false;
   // The disks were taken over before, but the start failed. They are this node's own now.
   const { name } = guest.metadata;
-  if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return;
+  if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
   const own = replicas.find(({ replicaOf }) => replicaOf === undefined);
   if (own !== undefined) {
     const { volume } = own.id;
@@ -91,7 +96,7 @@ async function takeOver(guest: Guest, options: StartDisksOptions): Promise<void>
     );
   }
   const job = replicas.at(-1)?.replicaOf;
-  if (job === undefined) return;
+  if (job === undefined) return true;
   const set = newestCompleteSet(replicas);
   if (set === undefined) {
     throw new QuorateError(
@@ -110,6 +115,7 @@ async function takeOver(guest: Guest, options: StartDisksOptions): Promise<void>
   }
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);
   await writeTakeOver(host, namespace, takeOverOf(guest, set.name, taken));
+  return true;
 }
 
 /** The volumes here with which the guest last ran on another node. @throws QuorateError as `volumesHere` */

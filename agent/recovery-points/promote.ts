@@ -1,4 +1,4 @@
-import { GUESTS, HA_RESOURCES, nodeOfDisk } from "../../crds/index.ts";
+import { GUESTS, HA_RESOURCES, nodeOfDisk, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner } from "../owner/index.ts";
@@ -22,7 +22,8 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
   await owner.whileStopped(name, async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
-    const hasVolume = guest?.spec.volumes?.some((each) => each.name === volume && each.storageName === storage.name);
+    const hasVolume =
+      guest && volumesOf(guest).some((each) => each.name === volume && each.storageName === storage.name);
     if (guest === undefined || guest.metadata.uid !== uid || hasVolume !== true)
       throw refused(`Guest "${name}" has no volume "${volume}" on storage "${storage.name}" any more`);
     await storage.replication?.finishBranch(branch.volume);

@@ -209,7 +209,7 @@ class Run {
         if (!atOnce) await this.#discard(volumes, name).catch(() => {});
         throw error;
       });
-      if (held !== undefined) this.#log.add(held);
+      if (held?.note !== undefined) this.#log.add(held.note);
     }
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);
     return name;

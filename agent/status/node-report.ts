@@ -25,6 +25,7 @@ export interface NodeReportOptions
   readonly transfer: () => NodeFacts["transfer"];
   readonly usage: () => NodeFacts["usage"];
   readonly confinement: () => NodeFacts["confinement"];
+  readonly machines?: () => NodeFacts["machines"];
   readonly found: FoundHere;
   readonly fencing: () => NodeFacts["fencing"];
   readonly qdevice: () => NodeFacts["qdevice"];
@@ -157,6 +158,7 @@ export class NodeReport {
       capacity: this.#capacityNow(),
       usage: usage(),
       confinement: confinement(),
+      machines: this.#options.machines?.(),
       fencing: fencing() ?? {},
       qdevice: qdevice(),
       prechecks: prechecks(),

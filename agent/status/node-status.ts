@@ -40,6 +40,8 @@ export interface NodeFacts extends LinkFacts {
   readonly transfer: { readonly address: string; readonly port: number } | undefined;
   readonly capacity: { readonly cpu: number; readonly memoryBytes: number };
   readonly usage: ClusterNodeStatus["usage"];
+  /** Undefined until the agent has looked. */
+  readonly machines?: ClusterNodeStatus["machines"];
   /** Whether machines are confined. Undefined before the first start. */
   readonly confinement?: { readonly problem?: string } | undefined;
   /** When the agent's client certificate ends. Undefined if it uses none. */
@@ -87,17 +89,20 @@ export function nodeStatus(
 ): ClusterNodeStatus {
   const { corosync, addresses, capacity, usage, found, sought, lrm, fencing, prechecks } = facts;
   const up = linksUp(facts);
+  const machines = facts.machines ?? before?.machines;
   const findings = [
     linksHealthy(facts),
     watchdogArmed(facts.watchdog),
     ...(facts.signIn === undefined ? [] : [signInLasts(facts.signIn)]),
     ...(facts.confinement === undefined ? [] : [guestsConfined(facts.confinement)]),
+    ...(machines === undefined ? [] : [accelerated(machines)]),
   ];
   // An agent that has not started a machine yet keeps the previous agent's condition.
   const kept = facts.confinement === undefined ? before?.conditions?.filter(({ type }) => type === CONFINED) : [];
   return {
     addresses: [...addresses],
     capacity,
+    ...(machines === undefined ? {} : { machines }),
     ...(usage === undefined ? {} : { usage }),
     ...(found === undefined ? {} : { found }),
     ...(sought === undefined ? {} : { sought }),
@@ -228,4 +233,23 @@ function guestsConfined({ problem }: NonNullable<NodeFacts["confinement"]>): Fin
   if (problem !== undefined) return { type: CONFINED, status: "False", reason: "PartlyConfined", message: problem };
   const message = "machines run as their own users, and see and write only their own files of the host";
   return { type: CONFINED, status: "True", reason: "Confined", message };
+}
+
+function accelerated({ accelerator, architecture }: NonNullable<NodeFacts["machines"]>): Finding {
+  const type = "Accelerated";
+  if (accelerator === "KVM") return { type, status: "True", reason: "KVM", message: "machines run with KVM" };
+  if (accelerator === undefined) {
+    const message = "the host has no QEMU that works, and gets no machines; install qemu-system-x86 or qemu-kvm";
+    return { type, status: "False", reason: "NoEmulator", message };
+  }
+  const remedy =
+    architecture === "x86_64"
+      ? "turn virtualization on in the host's firmware, load the kvm module, and do not force TCG in /etc/quorate/agent.json"
+      : `machines are x86-64, and this host is ${architecture}`;
+  return {
+    type,
+    status: "False",
+    reason: "Emulated",
+    message: `machines are emulated, which is many times slower; ${remedy}`,
+  };
 }

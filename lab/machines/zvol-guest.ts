@@ -1,6 +1,6 @@
 /** Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two datasets stand for two nodes. */
 import assert from "node:assert/strict";
-import { type GuestDefinition, Guests } from "../../agent/guests/index.ts";
+import { activateVolumes, type GuestDefinition, Guests, machineProcess } from "../../agent/guests/index.ts";
 import { localHost } from "../../agent/host/index.ts";
 import { replicate } from "../../agent/replication/index.ts";
 import { startTransferServer, TransferClient } from "../../agent/replication/transfer/index.ts";
@@ -13,14 +13,13 @@ const CONSOLE = "/run/quorate/guests/lab.web1/console.log";
 const host = localHost();
 const volumes = [{ storage: "tank", vmid: 100, volume: "root", guest: "u", sizeBytes: 2 ** 20 }];
 const guest: GuestDefinition = {
-  namespace: "lab",
-  name: "web1",
+  ...machineProcess({ namespace: "lab", name: "web1" }),
   uid: "u",
   vmid: 100,
   cpus: 1,
   memoryBytes: 2 ** 26,
   volumes,
-  machine: { image: "counter" },
+  spec: { image: "counter.raw" },
 };
 const authority = await testAuthority();
 
@@ -67,7 +66,7 @@ await here.guests.provision(guest, new Set(["root"]));
 for (let boot = 0; boot < 3; boot++) {
   const { name, storage, identity, guests } = here;
   await host.removeFile(CONSOLE);
-  await guests.start(guest);
+  await guests.start(guest, { disks: await activateVolumes(host, guest, storage) });
   const count = await printedCount();
   assert.deepEqual(guests.confinement, {});
   const target = new TransferClient({

@@ -35,8 +35,8 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
   const { client, clock, host, log, node, namespace, permit, renewedAt, onChange } = options;
   const { agent, machine } = simulated;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
-  const units = new GuestUnits({ ...simulated, node });
-  const drivers = new GuestDrivers({ host, accelerator: "TCG", storage: () => undefined, drivers: [units] });
+  const units = new GuestUnits({ ...simulated, node, namespace });
+  const drivers = new GuestDrivers({ host, storage: () => undefined, drivers: [units] });
   const memory = new HostMemory(host, namespace);
   const guests = new GuestWatch({
     node,
@@ -82,6 +82,7 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
   return {
     storages,
     drivers,
+    machines: { look: async () => ({ architecture: "x86_64" }), offer: undefined },
     guests,
     owner,
     load: {

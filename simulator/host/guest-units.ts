@@ -1,4 +1,10 @@
-import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, Suspects } from "../../agent/guests/index.ts";
+import {
+  type GuestDriver,
+  type GuestProcess,
+  type GuestStatus,
+  type Suspects,
+  serviceProcess,
+} from "../../agent/guests/index.ts";
 import type { Guest } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -13,6 +19,7 @@ const START_LIMIT_MS = 60_000;
 export interface GuestUnitsParts {
   readonly guests: Guests;
   readonly node: string;
+  readonly namespace: string;
   /** Its systemd does what it was told, whatever becomes of the agent. */
   readonly machine: Process;
   /** Who asks. */
@@ -23,18 +30,12 @@ export interface GuestUnitsParts {
 /** The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
-  readonly canPause = true;
+  readonly name = "Service";
+  readonly stopsWithHost = true;
+  readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };
 
   constructor(parts: GuestUnitsParts) {
     this.#parts = parts;
-  }
-
-  runs({ service }: GuestProcess): boolean {
-    return service !== undefined;
-  }
-
-  unit({ name }: GuestProcess): string {
-    return `${name}.service`;
   }
 
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
@@ -46,11 +47,11 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  start({ name }: GuestDefinition): Promise<void> {
+  start({ name }: GuestProcess): Promise<void> {
     return this.#told(this.#start(name));
   }
 
-  stop({ name }: GuestDefinition): Promise<void> {
+  stop({ name }: GuestProcess): Promise<void> {
     return this.#told(this.#stop(name));
   }
 
@@ -81,27 +82,20 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  async quiesce(): Promise<() => Promise<void>> {
-    return async () => undefined;
-  }
-
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const running = this.#running();
     const ask: GuestProcess[] = [];
     for (const { metadata, spec, status } of guests)
       if (spec.service !== undefined && (status?.nodeName === node || running.has(metadata.name)))
-        ask.push({ namespace, name: metadata.name, service: spec.service });
+        ask.push(serviceProcess({ namespace, name: metadata.name }, spec.service.unit));
     if (running.size === 0) return { ask, nameless: [] };
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     return { ask, nameless: [...running].filter((name) => !known.has(name)) };
   }
 
-  async runningUnits(): Promise<string[]> {
-    return [...this.#running()].map((name) => `${name}.service`);
-  }
-
-  async remaining(): Promise<string[]> {
-    return [...this.#running()];
+  async running(): Promise<GuestProcess[]> {
+    const { namespace } = this.#parts;
+    return [...this.#running()].map((name) => serviceProcess({ namespace, name }, `${name}.service`));
   }
 
   #running(): ReadonlySet<string> {

@@ -13,3 +13,18 @@ export async function answerWithin<T>(clock: Clock, ms: number, who: string, ans
     answered.abort();
   }
 }
+
+/** @returns whether the condition held within that time */
+export async function pollUntil(
+  clock: Clock,
+  holds: () => Promise<boolean>,
+  withinMs: number,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const deadline = clock.elapsedMs() + withinMs;
+  while (!(await holds())) {
+    if (clock.elapsedMs() >= deadline) return false;
+    await clock.sleep(200, signal);
+  }
+  return true;
+}

@@ -9,6 +9,10 @@ const PROBED = "/run/quorate";
 export interface Needs {
   /** Files and folders that it writes; all others are read-only for it, or not there. */
   readonly writes: readonly string[];
+  /** Files that it reads, and that its view of the host may lack. */
+  readonly reads?: readonly string[];
+  /** Device nodes of its own, by the path of the host's node in whose place it sees them. They need the separate view. */
+  readonly nodes?: ReadonlyMap<string, string>;
   /** The unit runs as root. Otherwise its command first changes to another user, and needs root only for that. */
   readonly root: boolean;
 }
@@ -25,6 +29,7 @@ const BASE = [
   "DevicePolicy=closed",
   "DeviceAllow=/dev/kvm rw",
   "DeviceAllow=/dev/net/tun rw",
+  "DeviceAllow=/dev/vhost-net rw",
   // Its sockets, and nothing of a network: that comes by interfaces which are made before.
   "RestrictAddressFamilies=AF_UNIX",
   "RestrictNamespaces=yes",
@@ -80,17 +85,27 @@ export class HostConfinement {
    * all the same, and the missing protection is reported. Each start tries again.
    * @throws QuorateError UnfitPath
    */
-  async of({ writes, root }: Needs): Promise<Confinement> {
+  async of({ writes, reads = [], nodes = new Map(), root }: Needs): Promise<Confinement> {
     const devices = writes.filter((path) => path.startsWith("/dev/"));
     const base = [...BASE, root ? AS_ROOT : AS_USER, ...devices.map((path) => `DeviceAllow=${bound(path)} rw`)];
-    const view = writes.filter((path) => !path.startsWith("/dev/")).map((path) => `BindPaths=${bound(path)}`);
+    const view = [
+      ...writes.filter((path) => !path.startsWith("/dev/")).map((path) => `BindPaths=${bound(path)}`),
+      ...reads.map((path) => `BindReadOnlyPaths=${bound(path)}`),
+      ...[...nodes].map(([place, node]) => `BindPaths=${bound(node)}:${bound(place)}`),
+    ];
+    await this.hasView();
+    if (this.#problem === undefined) return { properties: [...base, ...VIEW, ...view] };
+    return { properties: base, problem: this.#problem };
+  }
+
+  /** Whether a unit can have its own view of the host's files. */
+  async hasView(): Promise<boolean> {
     if (!this.#whole) {
       this.#problem = await this.#failure([...BASE, AS_ROOT, ...VIEW, `BindPaths=${PROBED}`]);
       this.#whole = this.#problem === undefined;
       this.#known = true;
     }
-    if (this.#problem === undefined) return { properties: [...base, ...VIEW, ...view] };
-    return { properties: base, problem: this.#problem };
+    return this.#whole;
   }
 
   async #failure(properties: readonly string[]): Promise<string | undefined> {

@@ -1,23 +1,27 @@
 import type { Host } from "../../host/index.ts";
-import type { VolumeRef } from "../../storage/index.ts";
-import type { DeviceNumber } from "../volumes.ts";
+import type { DeviceNumber } from "../driver.ts";
 import { userOf } from "./guest-user.ts";
 
 const TIMEOUT_MS = 15_000;
 
 /**
- * Makes a second node of a block device, which can be given to the machine's user. The host's own node cannot: udev resets its owner, and its
- * number may be another guest's volume later.
+ * Makes a second node of a device, which can be given to the machine's user. The host's own node cannot: udev resets its owner, and the number of
+ * a block device may be another guest's volume later.
  * @returns its path
  */
-export async function makeDeviceNode(host: Host, ref: VolumeRef, [major, minor]: DeviceNumber): Promise<string> {
-  const path = `${folderOf(ref.vmid)}/${major}-${minor}`;
-  await host.folders.make(folderOf(ref.vmid), 0o700);
-  await host.run("mknod", ["-m", "0600", "--", path, "b", String(major), String(minor)], { timeoutMs: TIMEOUT_MS });
+export async function makeDeviceNode(
+  host: Host,
+  vmid: number,
+  type: "b" | "c",
+  [major, minor]: DeviceNumber,
+): Promise<string> {
+  const path = `${folderOf(vmid)}/${type === "c" ? "c" : ""}${major}-${minor}`;
+  await host.folders.make(folderOf(vmid), 0o700);
+  await host.run("mknod", ["-m", "0600", "--", path, type, String(major), String(minor)], { timeoutMs: TIMEOUT_MS });
   return path;
 }
 
-/** QEMU keeps the devices that it has opened. Its user can open none after this. */
+/** QEMU keeps the devices that it has opened. Its user can open no volume after this. */
 export async function removeDeviceNodes(host: Host, vmid: number): Promise<void> {
   await host.folders.remove(folderOf(vmid));
 }

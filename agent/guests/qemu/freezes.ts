@@ -29,7 +29,7 @@ export class Freezes {
    * Freezes the machine's file systems. If that fails or takes too long, the thaw is on its way already.
    * @param begins called at the moment from which the guest is held up
    */
-  async freeze(key: GuestKey, begins: () => void): Promise<void> {
+  async freeze(key: GuestKey, timeoutMs: number, begins: () => void): Promise<void> {
     await this.thaw(key);
     const agent = await this.#connect(key);
     try {
@@ -44,7 +44,7 @@ export class Freezes {
     this.#agents.set(guestId(key), agent);
     begins();
     try {
-      if ((await this.#inTime(agent.command("guest-fsfreeze-freeze"))) === 0)
+      if ((await this.#inTime(agent.command("guest-fsfreeze-freeze"), timeoutMs)) === 0)
         throw new QuorateError("QmpRefused", "the guest agent found no file system that it can freeze");
     } catch (error) {
       // A freeze cannot be called off. But the thaw can wait right behind it.
@@ -58,6 +58,11 @@ export class Freezes {
     if ((await this.#host.readFile(mark(key))) === undefined && !this.#thaws.has(guestId(key))) return false;
     await this.#inTime(this.#thawing(key));
     return true;
+  }
+
+  /** Whether a thaw has the channel to the guest agent. */
+  isThawing(key: GuestKey): boolean {
+    return this.#thaws.has(guestId(key));
   }
 
   /** The machine is thawed, or is started anew. */

@@ -6,8 +6,8 @@ import { withShortPath } from "../../host/index.ts";
 
 /** In the folder of the machine. */
 export const AGENT_SOCKET = "agent.sock";
-/** For a whole connection. Honest answers need about a hundred bytes. */
-const MOST_BYTES = 16 * 1024;
+/** For a whole connection. The longest honest answer is the list of interfaces of a container host. */
+const MOST_BYTES = 256 * 1024;
 /** No JSON contains this byte. It makes the other side drop half a message of an earlier connection. */
 const RESET = "\xff";
 

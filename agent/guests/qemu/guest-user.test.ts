@@ -39,9 +39,9 @@ test("a guest's user gets its files, and no group but those its devices are lent
     "chgrp -h -- 2010000100 /tank/vm-100-root",
     "chmod g+x -- /tank/vm-100-root",
   ]);
-  for (const tried of [`test -w ${DISK}`, "test -w /dev/kvm", "test -r /boot/k"])
+  for (const tried of [`of=${DISK} `, "of=/dev/kvm ", "if=/boot/k "])
     assert.ok(
-      host.commands.some((line) => line.startsWith("setpriv") && line.endsWith(tried)),
+      host.commands.some((line) => line.startsWith("setpriv") && line.includes(tried)),
       tried,
     );
 });
@@ -81,4 +81,12 @@ test("a device that is root's alone leaves the guest root", async () => {
   const { user, problem } = await new GuestUsers(host).of(100, { ...opens, disks: [], devices: ["/dev/kvm"] });
   assert.equal(user, undefined);
   assert.match(problem ?? "", /\/dev\/kvm/);
+});
+
+test("a device that is root's alone is replaced by a node of the guest's own", async () => {
+  using host = able().on(["setpriv"], (args) => ({ exitCode: args.includes("of=/dev/net/tun") ? 1 : 0 }));
+  const ownNode = async () => "/dev/own/tun";
+  const { user, nodes } = await new GuestUsers(host).of(100, { ...opens, devices: ["/dev/net/tun"], ownNode });
+  assert.deepEqual([user, nodes], [userOf(100), new Map([["/dev/net/tun", "/dev/own/tun"]])]);
+  assert.ok(host.commands.includes("chown -h -- 2010000100:2010000100 /dev/own/tun"));
 });

@@ -21,6 +21,8 @@ export interface Opens {
   /** Files of the host that it reads. */
   readonly reads: readonly string[];
   readonly devices: readonly string[];
+  /** Makes a node of a device that the user cannot open, for this guest alone. Absent where the guest could not see it. */
+  readonly ownNode?: ((device: string) => Promise<string>) | undefined;
 }
 
 /** The user of a guest's process. */
@@ -29,6 +31,8 @@ export interface GuestUser {
   readonly user?: number;
   /** Words before its command. */
   readonly prefix: readonly string[];
+  /** The nodes that `ownNode` made, by device. */
+  readonly nodes?: ReadonlyMap<string, string>;
   /** Why it must run as root. */
   readonly problem?: string;
 }
@@ -80,9 +84,18 @@ export class GuestUsers {
       const user = userOf(vmid);
       await this.#give(user, opens);
       const prefix = asUser(user, await this.#groups(opens.devices));
-      for (const path of [...opens.disks, ...opens.devices]) await this.#require(prefix, "-w", path);
-      for (const path of opens.reads) await this.#require(prefix, "-r", path);
-      return { user, prefix };
+      const nodes = new Map<string, string>();
+      for (const device of opens.devices) {
+        if (await this.#canOpen(prefix, "write", device)) continue;
+        const node = await opens.ownNode?.(device);
+        if (node === undefined) throw closed("write", device);
+        await this.#giveFiles(user, [node]);
+        nodes.set(device, node);
+      }
+      for (const path of [...opens.disks, ...nodes.values()])
+        if (!(await this.#canOpen(prefix, "write", path))) throw closed("write", path);
+      for (const path of opens.reads) if (!(await this.#canOpen(prefix, "read", path))) throw closed("read", path);
+      return { user, prefix, ...(nodes.size === 0 ? {} : { nodes }) };
     } catch (error) {
       return { prefix: [], problem: classify(error).message.slice(0, 300) };
     }
@@ -120,11 +133,13 @@ export class GuestUsers {
    * user, too.
    */
   async #give(user: number, { folder, disks: files }: Opens): Promise<void> {
-    const owner = `${user}:${user}`;
-    await this.#run("chown", "-R", "-h", "-P", "--", owner, folder);
-    if (files.length === 0) return;
+    await this.#run("chown", "-R", "-h", "-P", "--", `${user}:${user}`, folder);
+    if (files.length > 0) await this.#giveFiles(user, files);
+  }
+
+  async #giveFiles(user: number, files: readonly string[]): Promise<void> {
     await this.#requireNobodys(files);
-    await this.#run("chown", "-h", "--", owner, ...files);
+    await this.#run("chown", "-h", "--", `${user}:${user}`, ...files);
     await this.#run("chmod", "0600", "--", ...files);
     const folders = files.map((path) => dirname(path));
     await this.#run("chgrp", "-h", "--", String(user), ...folders);
@@ -148,15 +163,19 @@ export class GuestUsers {
     return [...new Set(groups)].filter((group) => group > 0);
   }
 
-  async #require(prefix: readonly string[], flag: "-r" | "-w", path: string): Promise<void> {
-    const [command = "", ...args] = [...prefix, "test", flag, path];
-    const { exitCode } = await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
-    if (exitCode === 0) return;
-    const wanted = flag === "-w" ? "write" : "read";
-    throw invalid(`a user of its own cannot ${wanted} ${path}; look at its mode and that of the folders it is in`);
+  /** Really opens it, and changes nothing. Some implementations of `test -w` only compare mode bits. */
+  async #canOpen(prefix: readonly string[], how: "read" | "write", path: string): Promise<boolean> {
+    const ends =
+      how === "read" ? [`if=${path}`, "of=/dev/null"] : ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat"];
+    const [command = "", ...args] = [...prefix, "dd", ...ends, "count=0"];
+    return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).exitCode === 0;
   }
 
   async #run(command: string, ...args: string[]): Promise<string> {
     return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS })).stdout;
   }
+}
+
+function closed(how: "read" | "write", path: string): Error {
+  return invalid(`a user of its own cannot ${how} ${path}; look at its mode and that of the folders it is in`);
 }

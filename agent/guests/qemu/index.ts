@@ -1,5 +1,7 @@
 /** Virtual machines that QEMU runs, each in a unit of its own. */
+export { releasedHardware } from "./hardware.ts";
+export { QemuDriver, type QemuOptions } from "./qemu.ts";
+export { MACHINE, machineProcess } from "./shape.ts";
+export { MachineSupport } from "./support.ts";
 export { HostConfinement } from "./confinement.ts";
 export { asUser } from "./guest-user.ts";
-export { QemuDriver, type QemuOptions } from "./qemu.ts";
-export { MACHINE } from "./shape.ts";

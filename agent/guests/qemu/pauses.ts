@@ -1,14 +1,14 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { GuestDefinition, GuestKey, GuestStatus } from "../driver.ts";
+import type { GuestProcess, GuestKey, GuestStatus } from "../driver.ts";
 import { guestId } from "../names.ts";
 import type { QmpClient } from "./qmp.ts";
 
 export interface PausesOptions {
   readonly host: Host;
   readonly clock: Clock;
-  readonly state: (guest: GuestDefinition) => Promise<GuestStatus>;
+  readonly state: (guest: GuestProcess) => Promise<GuestStatus>;
   readonly withQmp: <T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>) => Promise<T>;
 }
 
@@ -41,16 +41,19 @@ export class Pauses {
     await this.#options.host.removeFile(mark(key));
   }
 
-  /** True for a machine that does not run, or that a person paused. @throws QuorateError Locked if that is not known */
-  async isLeftAlone(guest: GuestDefinition): Promise<boolean> {
+  /**
+   * The state of a machine that needs no hold: it does not run, or a person or a fault paused it. Undefined for any other.
+   * @throws QuorateError Locked if that is not known
+   */
+  async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
     // The mark is read before the state: if the mark is gone, the machine has already been resumed.
     const forgotten = await this.#isMarked(guest);
     const { state, message } = await this.#options.state(guest);
-    if (state === "Stopped" || (state === "Paused" && !forgotten)) return true;
+    if (state === "Stopped" || (state === "Paused" && !forgotten)) return state;
     if (state !== "Running" && state !== "Paused") {
       throw new QuorateError("Locked", `guest "${guest.name}" cannot be paused, it is ${state}: ${message ?? ""}`);
     }
-    return false;
+    return undefined;
   }
 
   /** Afterwards all writes of the guest are on its disks, and it makes no new ones. Call `resume` even if this fails. */

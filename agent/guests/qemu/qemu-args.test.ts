@@ -1,71 +1,97 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { GuestDefinition } from "../driver.ts";
 import { guestId, guestOfUnit, imageFile, macAddressOf, unitOf } from "../names.ts";
+import { MIB, testMachine } from "../testing/machines.ts";
+import { planHardware } from "./hardware.ts";
 import { qemuArguments } from "./qemu-args.ts";
 
-const MIB = 1024 * 1024;
-const guest: GuestDefinition = {
-  namespace: "lab",
-  name: "web1",
-  vmid: 100,
-  cpus: 2,
-  memoryBytes: 256 * MIB,
-  volumes: [],
-  machine: {},
-};
-const how = { accelerator: { type: "TCG", bufferMiB: 32 }, machineType: "q35" } as const;
+const guest = testMachine();
 const disk = { volume: "root", path: "/pool/a,b=c/disk.raw", direct: true };
+
+function argumentsOf(spec, disks = [], more = {}) {
+  const volumes = disks.map(({ volume, bootOrder }) => ({
+    vmid: 100,
+    storage: "tank",
+    volume,
+    sizeBytes: MIB,
+    bootOrder,
+  }));
+  const machine = testMachine({ volumes, spec, ...more.guest });
+  const hardware = planHardware(machine, { own: { architecture: "x86_64" }, others: [], newUuid: () => "u" });
+  return qemuArguments(machine, {
+    hardware,
+    disks,
+    media: { cds: { cd: "/cd.iso" } },
+    taps: [],
+    accelerator: "TCG",
+    ...more,
+  });
+}
 
 function after(args: readonly string[], option: string): string[] {
   return args.flatMap((word, i) => (args[i - 1] === option ? [word] : []));
 }
 
-test("a disk is written past the host's memory where that is possible, else through it", () => {
-  const [direct = "", through = ""] = after(
-    qemuArguments(guest, [disk, { ...disk, volume: "data", direct: false }], how),
-    "-blockdev",
-  );
-  assert.deepEqual(JSON.parse(direct).file.cache, { direct: true, "no-flush": false });
-  assert.deepEqual(JSON.parse(through).file.cache, { direct: false, "no-flush": false });
-  const devices = after(qemuArguments(guest, [disk, { ...disk, direct: false }], how), "-device").filter((json) =>
-    json.includes("blk"),
-  );
+const devices = (args) => after(args, "-device").map((json) => JSON.parse(json));
+
+test("a disk is written past the host's memory where its storage says so, and the guest's flushes always count", () => {
+  const disks = [disk, { ...disk, volume: "data", direct: false }];
+  const files = (ioUring) =>
+    after(argumentsOf({}, disks, { ioUring }), "-blockdev").map((json) => JSON.parse(json).file);
   assert.deepEqual(
-    devices.map((json) => JSON.parse(json)["write-cache"]),
-    ["on", "off"],
+    files(true).map(({ cache, aio }) => [cache, aio]),
+    [
+      [{ direct: true, "no-flush": false }, "io_uring"],
+      [{ direct: false, "no-flush": false }, "threads"],
+    ],
   );
-  assert.equal(JSON.parse(direct).file.filename, "/pool/a,b=c/disk.raw", "a comma in a path is no new option");
+  assert.equal(files(false)[0].aio, "native");
+  assert.equal(files(false)[0].filename, "/pool/a,b=c/disk.raw", "a comma in a path is no new option");
 });
 
 test("a machine boots from its first disk, or from those with a place in the order, the lowest first", () => {
-  const bootIndexes = (...orders: (number | undefined)[]) => {
-    const volumes = orders.map((bootOrder, i) => ({
-      ...{ vmid: 100, storage: "tank", volume: `v${i}`, sizeBytes: MIB },
-      ...(bootOrder === undefined ? {} : { bootOrder }),
-    }));
-    const disks = volumes.map(({ volume }) => ({ ...disk, volume }));
-    const devices = after(qemuArguments({ ...guest, volumes }, disks, how), "-device").filter((json) =>
-      json.includes("blk"),
-    );
-    return devices.map((json) => JSON.parse(json).bootindex);
-  };
-  assert.deepEqual(bootIndexes(undefined, undefined), [1, undefined]);
-  assert.deepEqual(bootIndexes(undefined, 7), [undefined, 1]);
-  assert.deepEqual(bootIndexes(20, undefined, 3), [2, undefined, 1]);
+  const bootIndexes = (orders, cdDrives = []) =>
+    devices(
+      argumentsOf(
+        { cdDrives },
+        orders.map((bootOrder, i) => ({ ...disk, volume: `v${i}`, bootOrder })),
+      ),
+    )
+      .filter(({ drive }) => drive !== undefined)
+      .map(({ bootindex }) => bootindex);
+  assert.deepEqual(bootIndexes([undefined, undefined]), [1, undefined]);
+  assert.deepEqual(bootIndexes([undefined, 7]), [undefined, 1]);
+  assert.deepEqual(bootIndexes([20, undefined, 3]), [2, undefined, 1]);
+  assert.deepEqual(bootIndexes([undefined], [{ name: "cd" }]), [1, 2]);
+  assert.deepEqual(bootIndexes([undefined], [{ name: "cd", bootOrder: 5 }]), [2, 1]);
+});
+
+test("a virtio card gets vhost-net where the host has it, and the MTU of its bridge", () => {
+  const networks = [
+    { name: "a", bridge: "br0" },
+    { name: "b", bridge: "br0", model: "E1000e" },
+  ];
+  const taps = networks.map((network) => ({ ...network, device: `tap${network.name}`, mtu: 9000 }));
+  const args = argumentsOf({ networks }, [], { taps, vhostNet: true });
+  assert.deepEqual(
+    after(args, "-netdev").map((netdev) => netdev.split("vhost=")[1]),
+    ["on", "off"],
+  );
+  assert.equal(devices(args).find(({ netdev }) => netdev === "tapa").host_mtu, 9000);
 });
 
 test("what a user writes becomes one argument or a value in JSON, and can add no option", () => {
-  const plain = qemuArguments({ ...guest, machine: { kernel: "k", commandLine: "quiet" } }, [disk], how);
+  const plain = argumentsOf({ kernel: "k", commandLine: "quiet" }, [disk]);
   fc.assert(
     fc.property(fc.string({ maxLength: 1024 }), fc.string(), (commandLine, path) => {
       fc.pre(/^[ -~]*$/.test(commandLine));
-      const args = qemuArguments({ ...guest, machine: { kernel: "k", commandLine } }, [{ ...disk, path }], how);
+      const args = argumentsOf({ kernel: "k", commandLine }, [{ ...disk, path }]);
       assert.equal(args.length, plain.length);
       assert.deepEqual(after(args, "-append"), [commandLine]);
       assert.equal(JSON.parse(after(args, "-blockdev")[0] ?? "").file.filename, path);
     }),
+    { seed: 1 },
   );
 });
 
@@ -73,15 +99,15 @@ test("an image is a file in the image folder and nothing else", () => {
   assert.equal(imageFile("debian-12"), "/var/lib/quorate/images/debian-12");
   for (const name of ["", "../x", "a/b", "/etc/shadow", "-x", ".hidden", "a..b", "a\0b", "a,b", "x".repeat(129)]) {
     assert.throws(() => imageFile(name), { reason: "InvalidDefinition" }, JSON.stringify(name));
-    assert.throws(() => qemuArguments({ ...guest, machine: { kernel: name } }, [], how), {
+    assert.throws(() => argumentsOf({ kernel: name }), {
       reason: "InvalidDefinition",
     });
   }
 });
 
 test("what cannot be a machine is refused with what to write instead", () => {
-  const refused = (change: Partial<GuestDefinition>, message: RegExp) =>
-    assert.throws(() => qemuArguments({ ...guest, ...change }, [], how), {
+  const refused = (change, message: RegExp) =>
+    assert.throws(() => argumentsOf({}, [], { guest: change }), {
       class: "user",
       reason: "InvalidDefinition",
       message,
@@ -90,14 +116,15 @@ test("what cannot be a machine is refused with what to write instead", () => {
   refused({ cpus: 1.5 }, /1 to 1024/);
   refused({ memoryBytes: MIB }, /at least 16Mi/);
   refused({ memoryBytes: Number.NaN }, /at least 16Mi/);
-  refused({ machine: { initrd: "i" } }, /with a kernel only/);
-  refused({ machine: { kernel: "k", commandLine: "a\nb" } }, /one line/);
-  refused({ machine: { networks: [{ name: "net", bridge: "br0,script=/x" }] } }, /no bridge/);
+  refused({ spec: { initrd: "i" } }, /with a kernel only/);
+  refused({ spec: { kernel: "k", commandLine: "a\nb" } }, /one line/);
+  refused({ spec: { networks: [{ name: "net", bridge: "br0,script=/x" }] } }, /no bridge/);
   refused(
-    { machine: { networks: [{ name: "net", bridge: "br0", macAddress: "53:54:00:00:00:00" }] } },
+    { spec: { networks: [{ name: "net", bridge: "br0", macAddress: "53:54:00:00:00:00" }] } },
     /no hardware address/,
   );
-  assert.throws(() => qemuArguments(guest, [], { ...how, machineType: "q35,x=y" }), { reason: "InvalidDefinition" });
+  refused({ spec: { machineType: "q35,x=y" } }, /no machine type/);
+  refused({ spec: { cpuModel: "host,x=y" } }, /no CPU model/);
 });
 
 test("no two guests share a unit, and a unit tells its guest", () => {

@@ -1,100 +1,84 @@
-import type { GuestDefinition, MachineDefinition } from "../driver.ts";
-import { guestId, imageFile, invalid, macAddressOf, tapName } from "../names.ts";
-import { bootVolumes } from "../volumes.ts";
-import { AGENT_SOCKET } from "./guest-agent.ts";
+import type { MachineAccelerator } from "../../../crds/index.ts";
+import { guestId, imageFile, invalid } from "../names.ts";
+import { type Backends, deviceArguments, fileNode, json, readOnlyNode } from "./device-args.ts";
+import type { Uefi } from "./firmware.ts";
+import { HELD_MONITOR, SHARED_MONITOR } from "./monitors.ts";
+import { type Machine, type MachineSpec, stateVolumes } from "./shape.ts";
+import { TPM_SOCKET } from "./tpm.ts";
 
-/** A disk as QEMU is to open it. */
-export interface Disk {
-  readonly volume: string;
-  readonly path: string;
-  /** False where the file system has no O_DIRECT: then every write waits for the disk instead. */
-  readonly direct: boolean;
-  /** A block device, not a file. */
-  readonly block?: boolean;
-}
-
-export interface Accelerator {
-  readonly type: "KVM" | "TCG";
+/** All that a machine is started with beside its definition. */
+export interface Setup extends Backends {
+  readonly accelerator: MachineAccelerator;
   /** MiB for translated code; TCG only. */
-  readonly bufferMiB?: number;
+  readonly translationBufferMiB?: number | undefined;
+  readonly uefi?: Uefi | undefined;
 }
 
 const MIB = 1024 * 1024;
 const COMMAND_LINE = "console=ttyS0";
-const AGENT_CHANNEL = [
-  ...["-chardev", `socket,id=agent,path=${AGENT_SOCKET},server=on,wait=off`],
-  ...["-device", "virtio-serial-pci", "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0"],
-];
+/** Those that every x86 host with KVM offers, so they never keep a machine from starting on another node. */
+const HYPER_V =
+  "hv-relaxed,hv-vapic,hv-spinlocks=0x1fff,hv-vpindex,hv-runtime,hv-time,hv-synic,hv-stimer,hv-reset,hv-ipi";
 
 /**
  * QEMU's arguments for a machine. Sockets and logs are named relative to the folder it is started in. What a user wrote
  * only ever becomes an argument of its own or a value in JSON: it cannot add an option.
  */
-export function qemuArguments(
-  guest: GuestDefinition,
-  disks: readonly Disk[],
-  how: { accelerator: Accelerator; machineType: string },
-): string[] {
-  const machine = guest.machine ?? {};
-  const boots = bootVolumes(guest.volumes).map(({ volume }) => volume);
-  checkSizes(guest);
+export function qemuArguments(guest: Machine, setup: Setup): string[] {
+  const { uuid, generationId } = setup.hardware;
+  checkDefinition(guest);
   return [
     ...["-name", `guest=${guestId(guest)},debug-threads=on`],
     ...["-nodefaults", "-no-user-config", "-display", "none", "-msg", "timestamp=on"],
     ...["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"],
-    ...["-machine", checkedMachine(how.machineType), ...acceleration(how.accelerator)],
+    ...boardArguments(guest, setup),
     ...["-smp", String(guest.cpus), "-m", `${Math.floor(guest.memoryBytes / MIB)}M`],
-    ...["-qmp", "unix:qmp.sock,server=on,wait=off"],
+    ...(uuid === undefined ? [] : ["-uuid", uuid]),
+    ...(generationId === undefined ? [] : json("-device", { driver: "vmgenid", guid: generationId })),
+    ...[SHARED_MONITOR, HELD_MONITOR].flatMap((socket) => ["-qmp", `unix:${socket},server=on,wait=off`]),
     ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
-    ...["-serial", "chardev:console", "-device", "virtio-rng-pci"],
-    ...disks.flatMap((disk, index) => diskArguments(disk, index, boots.indexOf(disk.volume) + 1)),
-    ...(machine.networks ?? []).flatMap((network, i) => [
-      ...["-netdev", `tap,id=net${i},ifname=${tapName(guest.vmid, i)},script=no,downscript=no`],
-      ...[
-        "-device",
-        JSON.stringify({
-          driver: "virtio-net-pci",
-          netdev: `net${i}`,
-          mac: network.macAddress ?? macAddressOf(guest, guest.vmid, network.name),
-        }),
-      ],
-    ]),
-    // The last device, so that the others keep their addresses. The guest names its interfaces after them.
-    ...(machine.agent === true ? AGENT_CHANNEL : []),
-    ...kernelArguments(machine),
+    ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
+    // The machine stands still until the agent has seen why, also if the agent is away at that moment.
+    ...["-action", "panic=pause,watchdog=pause", ...json("-device", { driver: "pvpanic" })],
+    ...deviceArguments(guest, setup),
+    ...tpmArguments(guest.spec),
+    ...kernelArguments(guest.spec),
   ];
 }
 
-function acceleration({ type, bufferMiB = 64 }: Accelerator): string[] {
-  if (type === "KVM") return ["-accel", "kvm", "-cpu", "host"];
-  return ["-accel", `tcg,thread=multi,tb-size=${Math.min(128, Math.max(32, Math.floor(bufferMiB)))}`, "-cpu", "max"];
-}
-
-/**
- * With O_DIRECT nothing is kept in the host's memory; without it every write is on the disk before it is acknowledged.
- * @param bootIndex 1: it is tried first. 0: the machine does not boot from it.
- */
-function diskArguments({ volume, path, direct, block }: Disk, index: number, bootIndex: number): string[] {
-  const file = {
-    driver: block === true ? "host_device" : "file",
-    filename: path,
-    aio: "threads",
-    discard: "unmap",
-    cache: { direct, "no-flush": false },
-  };
-  const device = {
-    driver: "virtio-blk-pci",
-    drive: `disk${index}`,
-    serial: volume.slice(0, 20),
-    "write-cache": direct ? "on" : "off",
-  };
+function boardArguments({ spec }: Machine, setup: Setup): string[] {
+  const { hardware, accelerator, translationBufferMiB = 64, uefi, disks } = setup;
+  const isWindows = spec.operatingSystem === "Windows";
+  const model = hardware.cpuModel === "host" && accelerator === "TCG" ? "max" : checked(hardware.cpuModel, "CPU model");
+  const buffer = Math.min(128, Math.max(32, Math.floor(translationBufferMiB)));
+  const type = checked(hardware.machineType, "machine type");
+  const common = [
+    ...["-accel", accelerator === "KVM" ? "kvm" : `tcg,thread=multi,tb-size=${buffer}`],
+    ...["-cpu", isWindows ? `${model},${HYPER_V}` : model],
+    ...(isWindows ? ["-rtc", "base=localtime,driftfix=slew"] : []),
+  ];
+  if (uefi === undefined) return ["-machine", type, ...common];
+  const variables = disks.find(({ volume }) => volume === stateVolumes(spec).uefi);
+  if (variables === undefined) throw invalid("a machine with UEFI needs a volume beside which its variables are kept");
+  const file = fileNode({ ...variables, direct: false }, false);
   return [
-    ...["-blockdev", JSON.stringify({ driver: "raw", "node-name": `disk${index}`, discard: "unmap", file })],
-    ...["-device", JSON.stringify(bootIndex === 0 ? device : { ...device, bootindex: bootIndex })],
+    ...readOnlyNode("uefi-code", uefi.code),
+    ...json("-blockdev", { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file }),
+    ...["-machine", `${type},pflash0=uefi-code,pflash1=uefi-vars${uefi.needsSmm ? ",smm=on" : ""}`],
+    ...(uefi.needsSmm ? ["-global", "driver=cfi.pflash01,property=secure,value=on"] : []),
+    ...common,
   ];
 }
 
-function kernelArguments({ kernel, initrd, commandLine }: MachineDefinition): string[] {
+function tpmArguments({ tpm }: MachineSpec): string[] {
+  if (tpm !== "Enabled") return [];
+  return [
+    ...["-chardev", `socket,id=swtpm,path=${TPM_SOCKET}`, "-tpmdev", "emulator,id=tpm,chardev=swtpm"],
+    ...json("-device", { driver: "tpm-tis", tpmdev: "tpm" }),
+  ];
+}
+
+function kernelArguments({ kernel, initrd, commandLine }: MachineSpec): string[] {
   if (kernel === undefined) {
     if (initrd !== undefined || commandLine !== undefined)
       throw invalid("initrd and commandLine have an effect with a kernel only");
@@ -112,10 +96,11 @@ function kernelArguments({ kernel, initrd, commandLine }: MachineDefinition): st
   ];
 }
 
-function checkSizes({ cpus, memoryBytes, machine }: GuestDefinition): void {
+/** @throws QuorateError InvalidDefinition */
+export function checkDefinition({ cpus, memoryBytes, spec }: Machine): void {
   if (!Number.isInteger(cpus) || cpus < 1 || cpus > 1024) throw invalid(`${cpus} CPUs: a machine has 1 to 1024`);
   if (!(memoryBytes >= 16 * MIB)) throw invalid(`${memoryBytes} bytes of memory: a machine needs at least 16Mi`);
-  for (const { name, bridge, macAddress } of machine?.networks ?? []) {
+  for (const { name, bridge, macAddress } of spec.networks ?? []) {
     if (!/^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}$/.test(bridge))
       throw invalid(`network "${name}": ${JSON.stringify(bridge)} is no bridge`);
     if (macAddress !== undefined && !/^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$/.test(macAddress)) {
@@ -124,7 +109,7 @@ function checkSizes({ cpus, memoryBytes, machine }: GuestDefinition): void {
   }
 }
 
-function checkedMachine(type: string): string {
-  if (!/^[a-z0-9][a-z0-9.-]*$/.test(type)) throw invalid(`${JSON.stringify(type)} is no machine type of QEMU`);
-  return type;
+function checked(name: string, what: string): string {
+  if (!/^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(name)) throw invalid(`${JSON.stringify(name)} is no ${what} of QEMU`);
+  return name;
 }

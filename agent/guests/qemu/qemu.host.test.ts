@@ -13,10 +13,12 @@ import { openStorage } from "../../storage/testing/open-storage.ts";
 import type { GuestDefinition, GuestStatus } from "../driver.ts";
 import { Guests } from "../guests.ts";
 import { withPlayedSystemd } from "../testing/index.ts";
+import { MIB, printingSector, testMachine } from "../testing/machines.ts";
+import { activateVolumes } from "../volumes.ts";
+import { machineProcess } from "./shape.ts";
 import { asUser, userOf } from "./guest-user.ts";
 import { QmpClient } from "./qmp.ts";
 
-const MIB = 1024 * 1024;
 const FOLDER = "/run/quorate/guests/lab.web1";
 const images = newestImages();
 const skip = zfsFuseMissing() || missing();
@@ -27,14 +29,13 @@ let storage: StorageDriver;
 let guests: Guests;
 
 const web1: GuestDefinition = {
-  namespace: "lab",
-  name: "web1",
+  ...testMachine(),
   vmid: 100,
   cpus: 1,
   memoryBytes: 128 * MIB,
   volumes: [{ storage: "tank", vmid: 100, volume: "root", sizeBytes: 64 * MIB }],
-  machine: {
-    image: "tiny",
+  spec: {
+    image: "tiny.raw",
     kernel: "tiny-vmlinux",
     initrd: "tiny-initrd",
     commandLine: "console=ttyS0 quiet mitigations=off note=$HOME",
@@ -69,6 +70,8 @@ after(async () => {
 });
 
 const sh = async (line: string) => (await zfs.host.run("sh", ["-c", line], { timeoutMs: 60_000 })).stdout.trim();
+const start = async (guest: GuestDefinition) =>
+  guests.start(guest, { disks: await activateVolumes(host, guest, (name) => (name === "tank" ? storage : undefined)) });
 const stateOf = async (guest: GuestDefinition): Promise<GuestStatus> => {
   const [state] = await guests.states([guest]);
   assert.ok(state);
@@ -83,26 +86,16 @@ const consoleSays = (text: string) =>
     90_000,
   );
 
-/** The first sector of a disk, in base64. It writes the text to the serial port, and the machine halts. */
-function bootSector(text: string): string {
-  // xor ax,ax; mov ds,ax; cld; mov dx,0x3f8; mov si,text; next: lodsb; test al,al; jz end; out dx,al; jmp next; end: hlt; jmp end
-  const code = Buffer.from("31c08ed8fcbaf803be167cac84c07403eeebf8f4ebfd", "hex");
-  const sector = Buffer.alloc(512);
-  sector.set(Buffer.concat([code, Buffer.from(`${text}\0`)]));
-  sector.writeUInt16LE(0xaa55, 510);
-  return sector.toString("base64");
-}
-
 describe("a machine", { skip }, () => {
   test("boots from its ZFS volume, tells its state, and shuts itself down when asked", async () => {
     assert.deepEqual(await stateOf(web1), { state: "Stopped" });
-    await guests.start(web1);
+    await start(web1);
     const running = await stateOf(web1);
     assert.equal(running.state, "Running");
     assert.ok(running.pid !== undefined && existsSync(`/proc/${running.pid}`));
     assert.deepEqual(await guests.remaining(), ["lab.web1"]);
     await consoleSays("READY");
-    await guests.start(web1);
+    await start(web1);
     assert.equal((await stateOf(web1)).pid, running.pid, "a running guest is not started twice");
 
     await guests.stop(web1, { timeoutSeconds: 60 });
@@ -116,23 +109,25 @@ describe("a machine", { skip }, () => {
     const machine = {
       ...web1,
       volumes: volumes.map((each, i) => (i === 1 ? { ...each, bootOrder: 1 } : each)),
-      machine: {},
+      spec: {},
     };
     await guests.provision(machine, new Set(["data", "system"]));
     for (const ref of volumes) {
       const { path } = await storage.activate(ref);
-      await sh(`echo ${bootSector(`from ${ref.volume}.`)} | base64 -d | dd of='${path}' conv=notrunc status=none`);
+      await sh(
+        `echo ${printingSector(`from ${ref.volume}.`).toString("base64")} | base64 -d | dd of='${path}' conv=notrunc status=none`,
+      );
     }
-    await guests.start(machine);
+    await start(machine);
     await consoleSays("from system");
     assert.doesNotMatch(await sh(`cat ${FOLDER}/console.log`), /from data/);
     await guests.stop(machine, { timeoutSeconds: 0 });
   });
 
   test("gets what a user wrote as it was written, though systemd would put variables in", async () => {
-    await guests.start(web1);
+    await start(web1);
     const { pid } = await stateOf(web1);
-    assert.ok((await sh(`tr '\\0' '\\n' </proc/${pid}/cmdline`)).split("\n").includes(web1.machine?.commandLine ?? ""));
+    assert.ok((await sh(`tr '\\0' '\\n' </proc/${pid}/cmdline`)).split("\n").includes(web1.spec?.commandLine ?? ""));
     assert.ok(
       host.calls.some((call) => call[0] === "systemd-run" && call.some((word) => word.includes("note=$$HOME"))),
     );
@@ -143,9 +138,14 @@ describe("a machine", { skip }, () => {
   });
 
   test("is a user of its own, which writes its own disk and reads no other's", async () => {
-    const web2 = { ...web1, name: "web2", vmid: 101, volumes: [{ ...web1.volumes[0], vmid: 101 } as never] };
+    const web2 = {
+      ...web1,
+      ...machineProcess({ namespace: "lab", name: "web2" }),
+      vmid: 101,
+      volumes: [{ ...web1.volumes[0], vmid: 101 } as never],
+    };
     await guests.provision(web2, new Set(["root"]));
-    await guests.start(web1);
+    await start(web1);
     const { pid } = await stateOf(web1);
     const status = await sh(`cat /proc/${pid}/status`);
     assert.match(status, /^Uid:\t2010000100\t2010000100\t2010000100\t2010000100$/m);
@@ -173,7 +173,7 @@ describe("a machine", { skip }, () => {
     assert.equal(await sh(`cmp -s ${own.path} /var/lib/quorate/images/tiny.raw || echo written`), "written");
     assert.equal(await reads(100, own.path), true);
     assert.equal(await reads(100, other.path), false, "that of a guest which never ran");
-    await guests.start(web2);
+    await start(web2);
     try {
       assert.equal(await reads(101, other.path), true);
       assert.equal(await reads(100, other.path), false);
@@ -190,7 +190,7 @@ describe("a machine", { skip }, () => {
     const uid = async () => await sh(`awk '/^Uid:/ { print $2 }' /proc/${(await stateOf(web1)).pid}/status`);
     await sh(`chmod 0700 ${above}`);
     try {
-      await guests.start(web1);
+      await start(web1);
       assert.equal(await uid(), "0");
       assert.match(guests.confinement?.problem ?? "", /^lab\.web1 runs as root: .* cannot write/);
       // An agent that did not start it sees it too.
@@ -203,25 +203,29 @@ describe("a machine", { skip }, () => {
     await guests.stop(web1, { timeoutSeconds: 0 });
     await guests.remaining();
     assert.deepEqual(guests.confinement, {}, "what does not run is not told of");
-    await guests.start(web1);
+    await start(web1);
     assert.equal(await uid(), "2010000100");
     assert.deepEqual(guests.confinement, {});
   });
 
   test("is ended when it does not shut itself down, and at once with a time of 0", async () => {
     // No system in it: nobody hears the power button.
-    const deaf = { ...web1, machine: {} };
-    await guests.start(deaf);
+    const deaf = { ...web1, spec: {} };
+    await start(deaf);
     await guests.stop(deaf, { timeoutSeconds: 1 });
     assert.equal((await stateOf(deaf)).state, "Stopped");
-    await guests.start(deaf);
-    const started = performance.now();
+    await start(deaf);
+    const events: string[] = [];
+    using _qmp = await QmpClient.connect(host.path(FOLDER), "agent-qmp.sock", {
+      onEvent: ({ event }) => events.push(event),
+    });
     await guests.stop(deaf, { timeoutSeconds: 0 });
-    assert.ok(performance.now() - started < 5_000);
+    await until("the end is heard", async () => events.includes("SHUTDOWN"));
+    assert.ok(!events.includes("POWERDOWN"), "it was not asked first");
   });
 
   test("is killed when QEMU itself hangs, and is unknown until then, never stopped", async () => {
-    await guests.start(web1);
+    await start(web1);
     const { pid } = await stateOf(web1);
     assert.ok(pid !== undefined);
     process.kill(pid, "SIGSTOP");
@@ -232,18 +236,18 @@ describe("a machine", { skip }, () => {
   });
 
   test("that dies by itself is stopped, and it is said how", async () => {
-    await guests.start(web1);
+    await start(web1);
     const { pid } = await stateOf(web1);
     assert.ok(pid !== undefined);
     process.kill(pid, "SIGKILL");
     await until("the end", async () => (await stateOf(web1)).state === "Stopped");
     assert.match((await stateOf(web1)).message ?? "", /signal/);
-    await guests.start(web1);
+    await start(web1);
     assert.equal((await stateOf(web1)).state, "Running", "and can be started again");
   });
 
   test("is unknown when systemd does not answer; what runs is not told as nothing", async () => {
-    await guests.start(web1);
+    await start(web1);
     host.silence(true);
     try {
       assert.equal((await stateOf(web1)).state, "Unknown");
@@ -257,7 +261,7 @@ describe("a machine", { skip }, () => {
 
 describe("a pause", { skip }, () => {
   test("holds the guest for a snapshot and lets it go on", async () => {
-    await guests.start(web1);
+    await start(web1);
     const letGo = await patient().quiesce(web1, "Pause");
     assert.equal((await stateOf(web1)).state, "Paused");
     await letGo();
@@ -266,7 +270,7 @@ describe("a pause", { skip }, () => {
   });
 
   test("that a dead agent left behind is ended by the next one, and only that", async () => {
-    await guests.start(web1);
+    await start(web1);
     await patient().quiesce(web1, "Pause");
     const next = new Guests({ host, storage: () => storage, accelerator: "TCG" });
     assert.deepEqual(await next.resumeForgotten(), ["lab.web1"]);
@@ -290,7 +294,7 @@ test("the guest agent freezes the file system for a snapshot, and it is always t
   timeout: 240_000,
 }, async () => {
   const volume = { storage: "tank", vmid: 100, volume: "agent", sizeBytes: 48 * MIB };
-  const guest = { ...web1, volumes: [volume], machine: { ...web1.machine, image: "tiny-agent", agent: true } };
+  const guest = { ...web1, volumes: [volume], spec: { ...web1.spec, image: "tiny-agent.raw", agent: "Enabled" } };
   await guests.provision(guest, new Set(["agent"]));
   const { path } = await storage.activate(volume);
   const isClean = async (disk: string) => !(await sh(`dumpe2fs -h ${disk}`)).includes("needs_recovery");
@@ -302,14 +306,14 @@ test("the guest agent freezes the file system for a snapshot, and it is always t
     await consoleSays("done-42").finally(() => terminal.destroy());
   };
   await sh(`rm -f ${FOLDER}/console.log`);
-  await guests.start(guest);
+  await start(guest);
   await consoleSays("READY");
   await type("until ls -l /proc/$(pidof qemu-ga)/fd | grep vport; do sleep 1; done");
   assert.equal(await isClean(path), false);
 
   const letGo = await patient().quiesce(guest, "Freeze");
   await zfs.zfs("snapshot", "tank/guests/vm-100-agent@frozen");
-  assert.equal(await letGo(), "the guest was frozen for 0 ms");
+  assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 0 ms" });
   assert.equal(await isClean(path), false);
   await zfs.zfs("clone", "-o", "mountpoint=/run/frozen", "tank/guests/vm-100-agent@frozen", "tank/guests/frozen");
   assert.equal(await isClean("/run/frozen/disk.raw"), true);
@@ -326,7 +330,7 @@ test("the guest agent freezes the file system for a snapshot, and it is always t
   // The freeze works only after it was given up. Nobody looks for forgotten guests here.
   await type("printf '#!/bin/sh\\n[ $1 = thaw ] && echo THAWED >/dev/console || sleep 2' >/etc/freeze-hook");
   await sh(`truncate -s 0 ${FOLDER}/console.log`);
-  assert.match(String(await (await guests.quiesce(guest, "Freeze"))()), /paused .* not frozen: .* did not answer/);
+  assert.match((await (await guests.quiesce(guest, "Freeze"))()).note, /paused .* not frozen: .* did not answer/);
   await consoleSays("THAWED");
   await type("touch /data/written");
 });
@@ -337,30 +341,41 @@ test("a machine runs on a block device as its own user, who keeps no way to open
   const guest = {
     ...web1,
     vmid: 102,
-    machine: {},
+    spec: {},
     volumes: [{ storage: "tank", vmid: 102, volume: "root", sizeBytes: MIB }],
   };
-  const block = { activate: async () => ({ path: link }) } as unknown as StorageDriver;
+  const block = {
+    activate: async () => ({ path: link, direct: true }),
+    grow: async () => false,
+  } as unknown as StorageDriver;
+  const disks = () => activateVolumes(host, guest, () => block);
   const agent = new Guests({ host, storage: () => block, accelerator: "TCG" });
   // The link leads to another number at the second start.
   for (const name of ["first", "second"]) {
-    await sh(`echo ${bootSector(`${name} device`)} | base64 -d >/run/${name}; truncate -s 1M /run/${name}`);
+    await sh(
+      `echo ${printingSector(`${name} device`).toString("base64")} | base64 -d >/run/${name}; truncate -s 1M /run/${name}`,
+    );
     const device = await sh(`losetup --find --show /run/${name}`);
     t.after(() => sh(`losetup --detach ${device}; rm -f ${link}`));
     await sh(`ln -sf ${device} ${link}; mkdir ${nodes}; touch ${nodes}/of-a-dead-agent`);
-    await agent.start(guest, undefined, async () => assert.match(await sh(`ls ${nodes}`), /^7-\d+$/));
+    await agent.start(guest, {
+      disks: await disks(),
+      launch: async () => assert.match(await sh(`ls ${nodes}`), /^7-\d+$/),
+    });
     await consoleSays(`${name} device`);
     assert.deepEqual(agent.confinement, {});
     assert.equal(await sh(`find /dev -xdev -uid ${userOf(102)}`), "");
     await agent.stop(guest, { timeoutSeconds: 0 });
   }
-  await assert.rejects(agent.start({ ...guest, machine: { kernel: "nope" } }), { reason: "ImageMissing" });
+  await assert.rejects(agent.start({ ...guest, spec: { kernel: "nope" } }, { disks: await disks() }), {
+    reason: "ImageMissing",
+  });
   assert.equal(await host.folders.isThere(nodes), false);
 });
 
 describe("a start is refused", { skip }, () => {
   const refused = (change: Partial<GuestDefinition>, reason: string) =>
-    assert.rejects(guests.start({ ...web1, ...change }), { reason });
+    assert.rejects(start({ ...web1, ...change }), { reason });
   const nothingRuns = async () => assert.deepEqual(await guests.remaining(), []);
 
   test("without its data, whatever else is there", async () => {
@@ -373,13 +388,13 @@ describe("a start is refused", { skip }, () => {
   });
 
   test("without its kernel", async () => {
-    await refused({ machine: { kernel: "nope" } }, "ImageMissing");
+    await refused({ spec: { kernel: "nope" } }, "ImageMissing");
     await nothingRuns();
   });
 
   test("and what the emulator said about it is in the error", async () => {
-    const odd = new Guests({ host, storage: () => storage, accelerator: "TCG", machineType: "no-such-machine" });
-    await assert.rejects(odd.start(web1), { reason: "StartFailed", message: /unsupported machine type/i });
+    await assert.rejects(start({ ...web1, cpus: 1024 }), { reason: "StartFailed", message: /ended at once.*CPUs/ });
+    await assert.rejects(start({ ...web1, spec: { machineType: "pc-q35-99.0" } }), { message: /no machine type/ });
     await nothingRuns();
   });
 });
@@ -388,13 +403,13 @@ test("a guest that prints without end fills what is its own, and nothing of the 
   // Whoever is root in it: its first process writes to the console for ever.
   const loud = {
     ...web1,
-    machine: { ...web1.machine, commandLine: "console=ttyS0 mitigations=off rdinit=/bin/busybox -- yes" },
+    spec: { ...web1.spec, commandLine: "console=ttyS0 mitigations=off rdinit=/bin/busybox -- yes" },
   };
   const [size, used] = ["size", "used"].map(
     (field) => async (path: string) =>
       Number((await sh(`df --block-size=1K --output=${field} ${path}`)).split("\n").at(-1)),
   ) as [(path: string) => Promise<number>, (path: string) => Promise<number>];
-  await guests.start(loud);
+  await start(loud);
   assert.equal(await size(FOLDER), 1024);
   const before = await used("/run");
   await until("its folder is full", async () => (await used(FOLDER)) >= 1000, 120_000);

@@ -7,20 +7,12 @@ import { ManualClock } from "../../../kube/testing/manual-clock.ts";
 import { until } from "../../../kube/testing/until.ts";
 import { withShortPath } from "../../host/index.ts";
 import { FakeHost } from "../../host/testing/fake-host.ts";
-import type { GuestDefinition } from "../driver.ts";
 import { Guests } from "../guests.ts";
+import { testMachine } from "../testing/machines.ts";
 
 const UNIT = "quorate-guest-lab.web1.service";
 const FOLDER = "/run/quorate/guests/lab.web1";
-const web1: GuestDefinition = {
-  namespace: "lab",
-  name: "web1",
-  vmid: 100,
-  cpus: 1,
-  memoryBytes: 0,
-  volumes: [],
-  machine: {},
-};
+const web1 = testMachine();
 
 /** QEMU as far as pausing goes, behind a real socket. */
 class PlayedQemu {
@@ -187,20 +179,20 @@ describe("snapshots that take longer than a second", () => {
   test("get more time until they succeed, and lose it when the pool is fast again", async () => {
     await assert.rejects(taking(5_000, "Pause"), { message: /after 1000 ms.*for 4000 ms/ });
     await assert.rejects(taking(5_000, "Pause"), { message: /after 4000 ms.*for 10000 ms/ });
-    assert.equal(await taking(5_000, "Pause"), "the guest was paused for 5000 ms");
+    assert.deepEqual(await taking(5_000, "Pause"), { consistency: "Crash", note: "the guest was paused for 5000 ms" });
     for (let i = 0; i < 22; i++) await taking(10, "Pause");
     await assert.rejects(taking(5_000, "Pause"), { message: /after 1000 ms/ });
   });
 
   test("are good all the same if they are atomic, and never get more time", async () => {
-    for (let i = 0; i < 2; i++) assert.match(String(await taking(5_000, "Freeze")), /for 1000 ms; .* power cut/);
+    for (let i = 0; i < 2; i++) assert.match((await taking(5_000, "Freeze")).note, /for 1000 ms; .* power cut/);
   });
 });
 
 test("a machine that cannot be held gets only an atomic snapshot", async () => {
-  qemu.status = "io-error";
+  qemu.status = "debug";
   await assert.rejects(guests.quiesce(web1, "Pause"), { reason: "Locked" });
-  assert.match(String(await (await guests.quiesce(web1, "Freeze"))()), /not held: .*io-error/);
+  assert.match((await (await guests.quiesce(web1, "Freeze"))()).note, /not held: .*debug/);
 });
 
 test("snapshots between which a machine wakes up are no set", async () => {
@@ -211,8 +203,8 @@ test("snapshots between which a machine wakes up are no set", async () => {
 });
 
 describe("a guest agent", () => {
-  const guest = { ...web1, machine: { agent: true } };
-  const held = async (level: "Freeze" | "Pause") => String(await (await guests.quiesce(guest, level))());
+  const guest = testMachine({ spec: { agent: "Enabled" } });
+  const held = async (level: "Freeze" | "Pause") => (await (await guests.quiesce(guest, level))()).note;
   let answers: Record<string, string>;
   let server: Server;
 
@@ -252,6 +244,21 @@ describe("a guest agent", () => {
       assert.deepEqual(qemu.heard, heard);
       await clock.advance(15_000);
     });
+
+  test("that is slow gets the time that its guest grants it, and the snapshot is one of frozen file systems", async () => {
+    answers.freeze = "";
+    let channel: Socket | undefined;
+    server.on("connection", (socket) => {
+      channel = socket;
+    });
+    const holding = guests.quiesce(testMachine({ spec: { agent: "Enabled", freezeTimeoutSeconds: 5 } }), "Freeze");
+    await until("it is asked", () => qemu.heard.includes("freeze"));
+    await clock.advance(4_000);
+    channel?.write('{"return": 1}\n');
+    const letGo = await holding;
+    await clock.advance(900);
+    assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 4900 ms" });
+  });
 
   test("is told to thaw after a second, though the monitor does not answer", async () => {
     const { promise, resolve } = Promise.withResolvers<void>();

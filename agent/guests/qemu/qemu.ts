@@ -1,63 +1,62 @@
-import type { Guest } from "../../../crds/index.ts";
+import type { Guest, NodeMachines } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { StorageDriver, VolumeRef } from "../../storage/index.ts";
 import { Turns } from "../../turns.ts";
+import type { ConsoleAccess } from "../console-access.ts";
 import type {
-  GuestDefinition,
+  GuestDetails,
   GuestDriver,
   GuestKey,
   GuestProcess,
   GuestState,
   GuestStatus,
-  LetGo,
-  MachineDefinition,
+  StartOptions,
   StopOptions,
   Suspects,
+  VolumeContent,
+  VolumeDefinition,
 } from "../driver.ts";
-import { guestId, imageFile, runtimeFolder, unitOf } from "../names.ts";
+import { guestId } from "../names.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
-import { blockDevice, storageOf } from "../volumes.ts";
-import { answerWithin } from "./answer-within.ts";
+import { answerWithin, pollUntil } from "./answer-within.ts";
 import { HostConfinement } from "./confinement.ts";
-import { makeDeviceNode, removeDeviceNodes } from "./device-nodes.ts";
-import { GuestUsers, type Opens } from "./guest-user.ts";
-import { type Accelerator, type Disk, qemuArguments } from "./qemu-args.ts";
-import { QmpClient } from "./qmp.ts";
-import { cutConsoleLog, makeRuntimeFolder } from "./runtime-folder.ts";
+import { machineConsole } from "./console.ts";
+import { removeDeviceNodes } from "./device-nodes.ts";
+import { Faults } from "./faults.ts";
+import { GuestUsers } from "./guest-user.ts";
+import { type LaunchParts, launchMachine } from "./launch.ts";
+import { Monitors } from "./monitors.ts";
+import type { QmpEvent } from "./qmp.ts";
+import { Reconciler } from "./reconcile.ts";
+import { cutConsoleLog, lastWords } from "./runtime-folder.ts";
+import { bootVolumes, type Machine, type MachineSpec, machineProcess, stateVolumes } from "./shape.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
-import { plug, unplug } from "./taps.ts";
+import { readStarted, removeStarted, startedMachines } from "./started.ts";
+import { MachineSupport, type SupportOptions } from "./support.ts";
+import { tapsOf, unplug } from "./taps.ts";
+import { Tpms } from "./tpm.ts";
 
-export interface QemuOptions {
-  readonly host: Host;
-  /** The storages this node has. */
-  readonly storage: (name: string) => StorageDriver | undefined;
-  /** `Auto` (default) takes KVM where /dev/kvm can be written. */
-  readonly accelerator?: "Auto" | "KVM" | "TCG";
+export interface QemuOptions extends SupportOptions {
+  /** Default: one of its own. */
+  readonly support?: MachineSupport;
+  /** What the other nodes have for machines [none]. A new machine gets hardware that all of them can run. */
+  readonly otherNodes?: () => readonly NodeMachines[];
+  /** Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the node's agent may give it. */
+  readonly onEvent?: () => void;
   /** For translated code, 32 to 128; TCG only. */
   readonly translationBufferMiB?: number;
-  /** Default q35. */
-  readonly machineType?: string;
-  readonly emulator?: string;
-  readonly clock?: Clock;
 }
 
-const TIMEOUT_MS = 15_000;
 const START_WITHIN_MS = 30_000;
 const QUIT_WITHIN_MS = 5_000;
 const KILL_WITHIN_MS = 10_000;
 const PRESS_AGAIN_MS = 5_000;
-const POLL_MS = 200;
 /** Much shorter than the time after which the states of guests are too old. */
 const ANSWER_WITHIN_MS = 2_000;
+const EVENTS = new Set(["SHUTDOWN", "GUEST_PANICKED", "WATCHDOG", "BLOCK_IO_ERROR"]);
 
-const UNIT_STATES = {
-  inactive: "Stopped",
-  activating: "Starting",
-  deactivating: "Stopping",
-  other: "Unknown",
-} as const;
+const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 const QEMU_STATES: Readonly<Record<string, GuestState>> = {
   running: "Running",
   paused: "Paused",
@@ -67,204 +66,222 @@ const QEMU_STATES: Readonly<Record<string, GuestState>> = {
 };
 
 /** Virtual machines, each a transient systemd unit of the host: they outlive the agent. */
-export class QemuDriver implements GuestDriver {
-  readonly #options: QemuOptions;
+export class QemuDriver implements GuestDriver<MachineSpec> {
+  readonly name = "QEMU";
+  readonly quiesce: SnapshotHolds;
+  readonly console: ConsoleAccess;
   readonly #host: Host;
-  readonly #units: HostUnits;
-  readonly #confinement: HostConfinement;
-  readonly #users: GuestUsers;
   readonly #clock: Clock;
+  readonly #units: HostUnits;
+  readonly #monitors: Monitors;
+  readonly #faults: Faults;
+  readonly #parts: LaunchParts;
+  readonly #reconciler: Reconciler;
+  readonly #asked = new Map<string, Promise<GuestStatus>>();
+  /** Starts and clean-ups of one machine take turns, so that nothing of an earlier run ends the next one. */
   readonly #turns = new Turns();
-  readonly #holds: SnapshotHolds;
-  readonly #asked = new Map<string, Promise<string>>();
 
   constructor(options: QemuOptions) {
-    this.#options = options;
-    this.#host = options.host;
-    this.#units = new HostUnits(options.host);
-    this.#confinement = new HostConfinement(options.host);
-    this.#users = new GuestUsers(options.host);
-    this.#clock = options.clock ?? systemClock;
-    this.#holds = new SnapshotHolds({
-      host: options.host,
-      clock: this.#clock,
-      state: async (guest) => this.#state(guest, await this.#units.status(unitOf(guest))),
-      withQmp: (key, work) => this.#withQmp(key, work),
+    const { host, clock = systemClock, otherNodes = () => [], onEvent, translationBufferMiB } = options;
+    const heard = (key: GuestKey, event: QmpEvent) => {
+      this.#faults.heard(key, event);
+      if (EVENTS.has(event.event)) onEvent?.();
+    };
+    const monitors = new Monitors(host, onEvent && heard);
+    const tpms = new Tpms(host, clock);
+    this.#host = host;
+    this.#clock = clock;
+    this.#units = new HostUnits(host);
+    this.#monitors = monitors;
+    this.#faults = new Faults(host, clock, monitors);
+    this.#parts = {
+      ...{ host, tpms, otherNodes, translationBufferMiB, support: options.support ?? new MachineSupport(options) },
+      ...{ confinement: new HostConfinement(host), users: new GuestUsers(host) },
+    };
+    this.console = machineConsole(host);
+    this.quiesce = new SnapshotHolds({
+      host,
+      clock,
+      state: async (guest) => this.#state(guest, await this.#units.status(guest.unit)),
+      withQmp: (key, work) => monitors.with(key, work),
     });
+    this.#reconciler = new Reconciler({ host, clock, monitors, holds: this.quiesce, tpms });
   }
 
   /** In what way machines are less confined than they should be. Undefined before the first start, if nothing is known. */
   get confinement(): { readonly problem?: string } | undefined {
-    const view = this.#confinement.told;
-    const problems = [view?.problem, this.#users.problem].filter((problem) => problem !== undefined);
+    const view = this.#parts.confinement.told;
+    const problems = [view?.problem, this.#parts.users.problem].filter((problem) => problem !== undefined);
     return problems.length === 0 ? view && {} : { problem: problems.join("; ") };
   }
 
-  readonly canPause = true;
-
-  runs({ machine }: GuestProcess): boolean {
-    return machine !== undefined;
+  async running(): Promise<GuestProcess[]> {
+    const running = await this.#units.guests();
+    this.#parts.users.keep(running);
+    return running.map(machineProcess);
   }
 
-  unit(guest: GuestProcess): string {
-    return unitOf(guest);
-  }
-
-  image({ machine }: GuestDefinition): string | undefined {
-    return machine?.image;
-  }
-
-  /** A running machine is checked even if its Guest has another kind by now. */
-  async suspects(guests: readonly Guest[], namespace: string): Promise<Suspects> {
-    const running = (await this.listRunning()).filter((key) => key.namespace === namespace).map((key) => key.name);
+  /** A running machine is checked even if its Guest has another kind. A machine of this node that has failed is asked for the reason. */
+  async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+    const running = (await this.running()).filter((key) => key.namespace === namespace).map((key) => key.name);
     const known = new Set(guests.map(({ metadata }) => metadata.name));
+    const failed = new Set(await this.#faults.failed(namespace));
+    const own = guests.filter(
+      ({ metadata, spec, status }) => spec.machine && status?.nodeName === node && failed.has(metadata.name),
+    );
+    const names = new Set([...running.filter((name) => known.has(name)), ...own.map(({ metadata }) => metadata.name)]);
     return {
-      ask: running.filter((name) => known.has(name)).map((name) => ({ namespace, name, machine: {} })),
+      ask: [...names].map((name) => machineProcess({ namespace, name })),
       nameless: running.filter((name) => !known.has(name)),
     };
   }
 
-  async runningUnits(namespace: string): Promise<string[]> {
-    return (await this.listRunning()).filter((key) => key.namespace === namespace).map(unitOf);
-  }
-
-  async remaining(): Promise<string[]> {
-    return (await this.listRunning()).map(guestId);
-  }
-
-  async stopAll(timeoutSeconds: number): Promise<void> {
-    const stops = (await this.listRunning()).map((key) =>
-      // Its interfaces end with the host.
-      this.stop({ ...key, vmid: 0, cpus: 0, memoryBytes: 0, volumes: [], machine: {} }, { timeoutSeconds }),
-    );
-    const failed = (await Promise.allSettled(stops)).find((stop) => stop.status === "rejected");
-    if (failed !== undefined) throw failed.reason;
-  }
-
-  /** A machine that does not answer does not hold up the others. The next call tries it again. */
-  async resumeForgotten(): Promise<string[]> {
-    const running = await this.listRunning();
-    const resumed = await Promise.all(running.map((key) => this.#holds.resumeForgotten(key).catch(() => false)));
-    return running.filter((_, i) => resumed[i]).map(guestId);
-  }
-
-  /** Cuts console logs that have grown, to make room. A failure does not hold up the others. */
-  async upkeep(): Promise<void> {
-    const cuts = (await this.listRunning()).map((key) => cutConsoleLog(this.#host, key));
-    const failed = (await Promise.allSettled(cuts)).find((cut) => cut.status === "rejected");
-    if (failed !== undefined) throw failed.reason;
-  }
-
-  /** Machines of all namespaces that may have a process on this host. Throws `UnitUnknown` when the host can't say it. */
-  async listRunning(): Promise<GuestKey[]> {
-    const running = await this.#units.guests();
-    this.#users.keep(running);
-    return running;
-  }
-
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
     try {
-      const told = await this.#units.statuses(guests.map(unitOf));
-      return await Promise.all(guests.map((guest) => this.#state(guest, told.get(unitOf(guest)))));
+      const told = await this.#units.statuses(guests.map(({ unit }) => unit));
+      return await Promise.all(guests.map((guest) => this.#state(guest, told.get(guest.unit))));
     } catch (error) {
       return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
     }
   }
 
-  async start(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    const { active } = await this.#units.status(unitOf(guest));
-    if (active === "active") return this.#untilAnswering(guest, signal);
-    if (active !== "inactive" && active !== "failed") {
-      throw new QuorateError("Locked", `guest "${guest.name}" is ${active} on this host`);
-    }
-    // An agent that died during a start has left some.
-    await removeDeviceNodes(this.#host, guest.vmid);
-    try {
-      await this.#launch(guest, signal, launch);
-    } finally {
+  async content(guest: Machine, volume: string): Promise<VolumeContent | undefined> {
+    const { image } = guest.spec;
+    if (volume === bootVolumes(guest)[0]?.volume) return image === undefined ? undefined : { image };
+    if (volume !== stateVolumes(guest.spec).uefi) return undefined;
+    const uefi = await this.#parts.support.uefi(guest.name, guest.spec);
+    return uefi && { file: uefi.template };
+  }
+
+  async start(guest: Machine, options: StartOptions): Promise<void> {
+    await this.#turns.run(guestId(guest), async () => {
+      const { active } = await this.#units.status(guest.unit);
+      if (active === "active") return this.#untilAnswering(guest, options.signal);
+      if (active !== "inactive" && active !== "failed")
+        throw new QuorateError("Locked", `guest "${guest.name}" is ${active} on this host`);
+      // A machine that ended by itself, or an agent that died during a start, has left something.
+      await this.#cleanUp(guest);
       await removeDeviceNodes(this.#host, guest.vmid);
-    }
-  }
-
-  async #launch(guest: GuestDefinition, signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    const disks: Disk[] = [];
-    for (const ref of guest.volumes) disks.push(await this.#disk(guest, ref));
-    await this.#requireImages(guest);
-    const how = { accelerator: await this.#accelerator(), machineType: this.#options.machineType ?? "q35" };
-    const args = qemuArguments(guest, disks, how);
-    const folder = await makeRuntimeFolder(this.#host, guest);
-    await this.#holds.forget(guest);
-    const paths = disks.map(({ path }) => path);
-    const as = await this.#users.of(guest.vmid, { folder, disks: paths, ...opens(guest, how.accelerator) });
-    const root = as.user === undefined;
-    const { properties } = await this.#confinement.of({ writes: [folder, ...paths], root });
-    await plug(this.#host, { vmid: guest.vmid, networks: guest.machine?.networks ?? [], user: as.user });
-    await launch?.();
-    signal?.throwIfAborted();
-    await this.#units.start({
-      name: unitOf(guest),
-      description: `Quorate guest ${guestId(guest)}`,
-      folder,
-      log: "qemu.log",
-      properties,
-      command: [...as.prefix, this.#options.emulator ?? "qemu-system-x86_64", ...args],
+      await Promise.all([this.quiesce.forget(guest), this.#faults.forget(guest)]);
+      this.#reconciler.forget(guest);
+      try {
+        await launchMachine(guest, options, this.#parts);
+        await this.#untilAnswering(guest, options.signal);
+      } catch (error) {
+        if (await this.#isGone(guest, 0).catch(() => false)) await this.#cleanUp(guest).catch(() => {});
+        throw error;
+      } finally {
+        await removeDeviceNodes(this.#host, guest.vmid);
+      }
     });
-    this.#users.started(guest, as);
-    await this.#untilAnswering(guest, signal);
   }
 
-  async stop(key: GuestDefinition, { timeoutSeconds, signal }: StopOptions): Promise<void> {
-    const { mainPid } = await this.#units.status(unitOf(key));
-    const gone = () => this.#isGone(key, mainPid);
-    if (timeoutSeconds > 0) await this.#askToShutDown(key, gone, timeoutSeconds * 1000, signal);
+  /** It waits for no turn: nothing may keep a guest from being stopped. */
+  async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
+    const { mainPid } = await this.#units.status(guest.unit);
+    const gone = () => this.#isGone(guest, mainPid);
+    if (timeoutSeconds > 0) await this.#askToShutDown(guest, gone, timeoutSeconds * 1000, signal);
+    if (!(await gone()) && (await this.#tell(guest, "quit")))
+      await pollUntil(this.#clock, gone, QUIT_WITHIN_MS, signal);
     if (!(await gone())) {
-      const heard = await this.#withQmp(key, (qmp) => qmp.command("quit")).then(
-        () => true,
-        () => false,
-      );
-      if (heard) await this.#until(gone, QUIT_WITHIN_MS, signal);
+      await this.#units.kill(guest.unit, "SIGKILL");
+      await pollUntil(this.#clock, gone, KILL_WITHIN_MS, signal);
     }
-    if (!(await gone())) {
-      await this.#units.kill(unitOf(key), "SIGKILL");
-      await this.#until(gone, KILL_WITHIN_MS, signal);
-    }
-    if (!(await gone())) {
+    if (!(await gone()))
       throw new QuorateError(
         "StopFailed",
-        `guest "${key.name}" does not end; its process ${mainPid} may wait for a disk`,
+        `guest "${guest.name}" does not end; its process ${mainPid} may wait for a disk`,
       );
-    }
-    await unplug(this.#host, key.vmid, key.machine?.networks ?? []);
+    await this.#cleanUp(guest);
   }
 
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
-    return this.#holds.hold(guest, level);
+  /** Also ends a machine that has failed for good, and lets one go on that a failed write has paused. */
+  async reconcile(guest: Machine, grow: (volume: VolumeDefinition) => Promise<void>): Promise<GuestDetails> {
+    const said = await this.#turns.run(guestId(guest), async () => {
+      const said = await this.#runState(guest);
+      if (!(await this.#faults.record(guest, said))) return said;
+      await this.stop(guest, { timeoutSeconds: 0 });
+      return undefined;
+    });
+    if (said === undefined) return { pendingChanges: [], addresses: [] };
+    if (said === "io-error") await this.quiesce.whenFree(guest, () => this.#faults.retry(guest));
+    return this.#reconciler.reconcile(guest, grow);
+  }
+
+  /** Cuts console logs that have grown, and removes what machines that ended by themselves have left. A failure does not hold up the others. */
+  async upkeep(): Promise<void> {
+    const cuts = (await this.running()).map((key) => cutConsoleLog(this.#host, key));
+    const leftovers = (await startedMachines(this.#host)).map(machineProcess).map(async (guest) => {
+      if (this.#turns.isTaken(guestId(guest))) return;
+      await this.#turns.run(guestId(guest), async () => (await this.#isGone(guest, 0)) && this.#cleanUp(guest));
+    });
+    const failed = (await Promise.allSettled([...cuts, ...leftovers])).find((cut) => cut.status === "rejected");
+    if (failed !== undefined) throw failed.reason;
+  }
+
+  close(): void {
+    this.#monitors.close();
+  }
+
+  /** Removes the taps and the TPM of a machine that has ended. */
+  async #cleanUp(guest: GuestKey): Promise<void> {
+    const started = await readStarted(this.#host, guest);
+    if (started === undefined) return;
+    if (started.spec.tpm === "Enabled") await this.#parts.tpms.stop(guest);
+    await unplug(this.#host, tapsOf(started));
+    await removeStarted(this.#host, guest);
   }
 
   async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
     if (told === undefined)
-      return { state: "Unknown", message: `systemd of this host does not say how ${unitOf(guest)} is` };
+      return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
     const { active, mainPid: pid, startedAt, result } = told;
-    if (active === "failed") return { state: "Stopped", message: `the emulator ended: ${result}` };
+    if (active === "failed" || active === "inactive") {
+      const fault = await this.#faults.last(guest);
+      return {
+        state: "Stopped",
+        ...(active === "failed" && { message: `the emulator ended: ${result}` }),
+        ...(fault && { fault }),
+      };
+    }
     if (active !== "active") return { state: UNIT_STATES[active] };
-    const process = { pid, ...(startedAt === undefined ? {} : { startedAt }) };
     try {
-      const said = await this.#ask(guest);
+      const status = await this.#ask(guest);
       // Only after QEMU answers. Before that, the process may still be changing its user.
-      await this.#users.look(guest, pid);
-      const state = QEMU_STATES[said];
-      return { ...process, ...(state === undefined ? { state: "Unknown", message: `QEMU says: ${said}` } : { state }) };
+      await this.#parts.users.look(guest, pid);
+      return { pid, ...(startedAt === undefined ? {} : { startedAt }), ...status };
     } catch (error) {
       return { state: "Unknown", message: classify(error).message };
     }
   }
 
   /** A machine that does not answer does not delay the query for all. It is not asked again until it has answered. */
-  async #ask(guest: GuestProcess): Promise<string> {
+  async #ask(guest: GuestKey): Promise<GuestStatus> {
     const id = guestId(guest);
-    const asked = this.#asked.get(id) ?? this.#withQmp(guest, queryStatus).finally(() => this.#asked.delete(id));
+    const ask = async (): Promise<GuestStatus> => {
+      const said = await this.#runState(guest);
+      const fault = await this.#faults.of(guest, said);
+      const state = QEMU_STATES[said] ?? (fault && "Paused");
+      return state === undefined
+        ? { state: "Unknown", message: `QEMU says: ${said}` }
+        : { state, ...(fault && { fault }) };
+    };
+    const asked = this.#asked.get(id) ?? ask().finally(() => this.#asked.delete(id));
     this.#asked.set(id, asked);
     return answerWithin(this.#clock, ANSWER_WITHIN_MS, `QEMU of ${id}`, asked);
+  }
+
+  async #runState(guest: GuestKey): Promise<string> {
+    const answer = await this.#monitors.command(guest, "query-status");
+    return typeof answer === "object" && answer !== null && "status" in answer ? String(answer.status) : "nothing";
+  }
+
+  /** @returns whether QEMU confirmed it */
+  async #tell(guest: GuestKey, command: string): Promise<boolean> {
+    return this.#monitors.command(guest, command).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Repeated, because a booting guest misses the first press. */
@@ -272,115 +289,43 @@ export class QemuDriver implements GuestDriver {
     key: GuestKey,
     gone: () => Promise<boolean>,
     timeoutMs: number,
-    signal: AbortSignal | undefined,
+    signal?: AbortSignal,
   ): Promise<void> {
     const deadline = this.#clock.elapsedMs() + timeoutMs;
     while (!(await gone()) && this.#clock.elapsedMs() < deadline) {
-      await this.#withQmp(key, (qmp) => qmp.command("system_powerdown")).catch(() => {});
-      await this.#until(gone, Math.min(PRESS_AGAIN_MS, deadline - this.#clock.elapsedMs()), signal);
+      await this.#tell(key, "system_powerdown");
+      await pollUntil(this.#clock, gone, Math.min(PRESS_AGAIN_MS, deadline - this.#clock.elapsedMs()), signal);
     }
   }
 
   /** The unit has ended, and the guest's process is gone. */
-  async #isGone(key: GuestKey, pid: number): Promise<boolean> {
-    const { active } = await this.#units.status(unitOf(key));
+  async #isGone(guest: GuestProcess, pid: number): Promise<boolean> {
+    const { active } = await this.#units.status(guest.unit);
     if (active !== "inactive" && active !== "failed") return false;
     if (pid === 0) return true;
     const commandLine = (await this.#host.readFile(`/proc/${pid}/cmdline`))?.toString() ?? "";
-    return !commandLine.includes(`guest=${guestId(key)},`);
+    return !commandLine.includes(`guest=${guestId(guest)},`);
   }
 
-  async #untilAnswering(guest: GuestDefinition, signal: AbortSignal | undefined): Promise<void> {
+  async #untilAnswering(guest: Machine, signal: AbortSignal | undefined): Promise<void> {
     let last = "";
-    const answered = await this.#until(
-      async () => {
-        const unit = await this.#units.status(unitOf(guest));
-        if (unit.active === "failed" || unit.active === "inactive") throw await this.#startFailed(guest, unit.result);
-        const { state, message } = await this.#state(guest, unit);
-        last = message ?? state;
-        return state === "Running" || state === "Paused";
-      },
-      START_WITHIN_MS,
-      signal,
-    );
-    if (answered) return;
+    const answers = async () => {
+      const unit = await this.#units.status(guest.unit);
+      if (unit.active === "failed" || unit.active === "inactive") {
+        const said = await lastWords(this.#host, guest, "qemu.log");
+        throw new QuorateError(
+          "StartFailed",
+          `guest "${guest.name}": the emulator ended at once (${unit.result})${said && `: ${said}`}`,
+        );
+      }
+      const { state, message } = await this.#state(guest, unit);
+      last = message ?? state;
+      return state === "Running" || state === "Paused";
+    };
+    if (await pollUntil(this.#clock, answers, START_WITHIN_MS, signal)) return;
     throw new QuorateError(
       "StartFailed",
       `guest "${guest.name}" does not answer ${START_WITHIN_MS / 1000} s after its start: ${last}`,
     );
   }
-
-  async #startFailed(guest: GuestDefinition, result: string): Promise<QuorateError> {
-    const log =
-      (await this.#host.readFile(`${runtimeFolder(guest)}/qemu.log`).catch(() => undefined))?.toString() ?? "";
-    const said = log.trim().split("\n").slice(-5).join(" | ").slice(-1000);
-    return new QuorateError(
-      "StartFailed",
-      `guest "${guest.name}": the emulator ended at once (${result})${said && `: ${said}`}`,
-    );
-  }
-
-  /** Checks that every volume exists, is writable and belongs to this node. Otherwise nothing is started. */
-  async #disk(guest: GuestDefinition, ref: VolumeRef): Promise<Disk> {
-    const { path } = await storageOf(guest, ref, this.#options.storage).activate(ref, guest.uid);
-    const device = await blockDevice(this.#host, path);
-    if (device !== undefined)
-      return { volume: ref.volume, path: await makeDeviceNode(this.#host, ref, device), direct: true, block: true };
-    const read = [`if=${path}`, "of=/dev/null", "bs=4096", "count=1", "iflag=direct", "status=none"];
-    const { exitCode } = await this.#host.run("dd", read, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
-    return { volume: ref.volume, path, direct: exitCode === 0 };
-  }
-
-  async #requireImages({ machine, name }: GuestDefinition): Promise<void> {
-    for (const image of imageFiles(machine)) {
-      if (await this.#test("-r", image)) continue;
-      throw new QuorateError("ImageMissing", `guest "${name}": no ${image} on this node; put it there on every node`);
-    }
-  }
-
-  async #accelerator(): Promise<Accelerator> {
-    const { accelerator = "Auto", translationBufferMiB: bufferMiB } = this.#options;
-    if (accelerator === "KVM" || (accelerator === "Auto" && (await this.#test("-w", "/dev/kvm"))))
-      return { type: "KVM" };
-    return { type: "TCG", ...(bufferMiB === undefined ? {} : { bufferMiB }) };
-  }
-
-  async #test(flag: "-r" | "-w", path: string): Promise<boolean> {
-    return (await this.#host.run("test", [flag, path], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).exitCode === 0;
-  }
-
-  /** One connection to a guest at a time: QEMU serves only one. */
-  async #withQmp<T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>): Promise<T> {
-    return this.#turns.run(guestId(key), async () => {
-      using qmp = await QmpClient.connect(this.#host.path(runtimeFolder(key)), "qmp.sock");
-      return await work(qmp);
-    });
-  }
-
-  async #until(holds: () => Promise<boolean>, withinMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const deadline = this.#clock.elapsedMs() + withinMs;
-    while (!(await holds())) {
-      if (this.#clock.elapsedMs() >= deadline) return false;
-      await this.#clock.sleep(POLL_MS, signal);
-    }
-    return true;
-  }
-}
-
-/** Files that QEMU reads itself. */
-function imageFiles(machine: MachineDefinition | undefined): string[] {
-  return [machine?.kernel, machine?.initrd].flatMap((image) => (image === undefined ? [] : imageFile(image)));
-}
-
-function opens({ machine }: GuestDefinition, { type }: Accelerator): Pick<Opens, "reads" | "devices"> {
-  const devices = [
-    ...(type === "KVM" ? ["/dev/kvm"] : []),
-    ...((machine?.networks ?? []).length > 0 ? ["/dev/net/tun"] : []),
-  ];
-  return { reads: imageFiles(machine), devices };
-}
-
-async function queryStatus(qmp: QmpClient): Promise<string> {
-  const answer = await qmp.command("query-status");
-  return typeof answer === "object" && answer !== null && "status" in answer ? String(answer.status) : "nothing";
 }

@@ -17,7 +17,7 @@ interface Waiting {
 }
 
 /**
- * QEMU's machine protocol on one connection. QEMU serves one client at a time: hold it briefly. Errors: `NoAnswer`
+ * QEMU's machine protocol on one connection. QEMU serves one client at a time on a socket. Errors: `NoAnswer`
  * (transient: it cannot be told what the machine does) and `QmpRefused` (QEMU's own error).
  */
 export class QmpClient implements Disposable {
@@ -72,6 +72,15 @@ export class QmpClient implements Disposable {
         `${JSON.stringify({ execute: name, id, ...(args === undefined ? {} : { arguments: args }) })}\n`,
       );
     });
+  }
+
+  get isClosed(): boolean {
+    return this.#socket.destroyed;
+  }
+
+  /** The connection does not keep this process alive. */
+  unref(): void {
+    this.#socket.unref();
   }
 
   [Symbol.dispose](): void {

@@ -1,9 +1,11 @@
-import type { Host } from "../../host/index.ts";
+import { dirname } from "node:path";
+import { type Host, readEndNoFollow } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { runtimeFolder } from "../names.ts";
 import { asUser } from "./guest-user.ts";
 
 const TIMEOUT_MS = 15_000;
+const OF_ONE_RUN = ["qemu.log", "tpm.log", "tpm.sock"];
 /** The size limit of a guest's folder in /run. It holds the console log, QEMU's messages and the sockets. */
 const ROOM = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
 /** A larger console log is cut. This is well below the size limit, so that the guest can go on printing. */
@@ -15,15 +17,27 @@ const CONSOLE_LIMIT = 256 * 1024;
  */
 export async function makeRuntimeFolder(host: Host, key: GuestKey): Promise<string> {
   const folder = runtimeFolder(key);
-  await host.run("mkdir", ["-p", "-m", "0700", "--", folder], { timeoutMs: TIMEOUT_MS });
+  await host.folders.make(dirname(folder), 0o755);
+  await host.folders.make(folder, 0o700);
   const { exitCode } = await host.run("mountpoint", ["-q", "--", folder], {
     timeoutMs: TIMEOUT_MS,
     exitCodes: [0, 1, 32],
   });
   if (exitCode !== 0)
     await host.run("mount", ["-t", "tmpfs", "-o", ROOM, "quorate-guest", folder], { timeoutMs: TIMEOUT_MS });
-  await host.run("rm", ["-f", "--", `${folder}/qemu.log`], { timeoutMs: TIMEOUT_MS });
+  await host.run("rm", ["-f", "--", ...OF_ONE_RUN.map((name) => `${folder}/${name}`)], { timeoutMs: TIMEOUT_MS });
   return folder;
+}
+
+/** The last lines of a log in the folder, as one printable line. */
+export async function lastWords(host: Host, key: GuestKey, log: string): Promise<string> {
+  const text = await readEndNoFollow(host.path(runtimeFolder(key)), log, 1000).catch(() => undefined);
+  return String(text ?? "")
+    .trim()
+    .split("\n")
+    .slice(-5)
+    .join(" | ")
+    .replaceAll(/[^ -~]/g, "?");
 }
 
 /**

@@ -1,21 +1,42 @@
-import type { GuestShape } from "../driver.ts";
+import { type GuestHardware, type GuestMachine, STATE_VOLUMES } from "../../../crds/index.ts";
+import type { GuestDefinition, GuestKey, GuestProcess, GuestShape, VolumeDefinition } from "../driver.ts";
+import { unitOf } from "../names.ts";
+
+export interface MachineSpec extends Partial<GuestMachine> {
+  /** What it had so far. Absent before its first start. */
+  readonly hardware?: GuestHardware;
+}
+
+export type Machine = GuestDefinition<MachineSpec>;
+
+export function machineProcess({ namespace, name }: GuestKey): GuestProcess {
+  return { namespace, name, driver: "QEMU", unit: unitOf({ namespace, name }) };
+}
 
 /** Virtual machines that QEMU runs. */
-export const MACHINE: GuestShape = {
+export const MACHINE: GuestShape<MachineSpec> = {
   process: ({ metadata: { name }, spec: { service, machine } }, namespace) =>
-    service === undefined && machine?.driver === "QEMU" ? { namespace, name, machine: {} } : undefined,
-  definition: ({ spec: { service, machine } }) => {
-    if (service !== undefined || machine?.driver !== "QEMU") return undefined;
-    const { image, kernel, initrd, commandLine, networks, agent } = machine;
-    return {
-      machine: {
-        ...(image === undefined ? {} : { image }),
-        ...(kernel === undefined ? {} : { kernel }),
-        ...(initrd === undefined ? {} : { initrd }),
-        ...(commandLine === undefined ? {} : { commandLine }),
-        ...(networks === undefined ? {} : { networks }),
-        ...(agent === "Enabled" ? { agent: true } : {}),
-      },
-    };
-  },
+    service === undefined && machine?.driver === "QEMU" ? machineProcess({ namespace, name }) : undefined,
+  spec: ({ spec, status }) => ({ ...spec.machine, ...(status?.hardware && { hardware: status.hardware }) }),
 };
+
+/** The names of the volumes with the machine's UEFI variables and the state of its TPM, where it has those. */
+export function stateVolumes({ firmware, secureBoot, tpm }: MachineSpec): { uefi?: string; tpm?: string } {
+  return {
+    ...(firmware === "UEFI" && { uefi: secureBoot === "Enabled" ? STATE_VOLUMES.secureBoot : STATE_VOLUMES.uefi }),
+    ...(tpm === "Enabled" && { tpm: STATE_VOLUMES.tpm }),
+  };
+}
+
+/** The volumes that the machine sees as disks. */
+export function diskVolumes({ volumes, spec }: Machine): VolumeDefinition[] {
+  const state = Object.values(stateVolumes(spec));
+  return volumes.filter(({ volume }) => !state.includes(volume));
+}
+
+/** The volumes from which a machine boots, in the order in which they are tried: those with a `bootOrder`, or the first one if none has one. */
+export function bootVolumes(guest: Machine): VolumeDefinition[] {
+  const volumes = diskVolumes(guest);
+  const ordered = volumes.filter(({ bootOrder }) => bootOrder !== undefined);
+  return ordered.length === 0 ? volumes.slice(0, 1) : ordered.sort((a, b) => (a.bootOrder ?? 0) - (b.bootOrder ?? 0));
+}

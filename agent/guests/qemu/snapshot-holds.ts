@@ -1,15 +1,18 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { Turns } from "../../turns.ts";
-import type { GuestDefinition, GuestKey, LetGo } from "../driver.ts";
+import type { GuestKey, Held, LetGo, Quiescer } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { Freezes } from "./freezes.ts";
 import { Pauses, type PausesOptions } from "./pauses.ts";
+import type { Machine, MachineSpec } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
 
 interface Hold {
   sinceMs?: number;
+  /** It needed no hold. */
+  atRest?: "Stopped" | "Paused" | undefined;
   frozen: boolean;
   paused: boolean;
   /** For the log of the run. */
@@ -17,7 +20,7 @@ interface Hold {
 }
 
 /** Holds machines still for snapshots: one hold of a machine at a time, and each for a limited time. */
-export class SnapshotHolds {
+export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #clock: Clock;
   readonly #pauses: Pauses;
   readonly #freezes: Freezes;
@@ -31,8 +34,7 @@ export class SnapshotHolds {
     this.#freezes = new Freezes(options.host, options.clock);
   }
 
-  /** See `GuestDriver.quiesce`. */
-  async hold(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
+  async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<LetGo> {
     const endTurn = await this.#turns.take(guestId(guest));
     const hold: Hold = { frozen: false, paused: false, notes: [] };
     const release = () => this.#release(guest, hold).finally(endTurn);
@@ -41,25 +43,34 @@ export class SnapshotHolds {
     } catch (error) {
       await release().catch(() => {});
       if (level === "Pause") throw error;
-      return async () => `the guest was not held: ${classify(error).message}`;
+      return async () =>
+        ({ consistency: "Crash", note: `the guest was not held: ${classify(error).message}` }) as const;
     }
     const { sinceMs } = hold;
     if (sinceMs === undefined) {
-      endTurn();
-      return async () => {
-        if (level === "Freeze" || (await this.#pauses.isLeftAlone(guest))) return undefined;
-        throw new QuorateError(
-          "Locked",
-          `guest "${guest.name}" began to run between its snapshots; they are made again`,
-        );
+      // The turn stays taken, so that a machine that a failed write has paused is not resumed between the snapshots.
+      if (hold.atRest === "Stopped") endTurn();
+      return async (): Promise<Held> => {
+        const after = await this.#pauses
+          .atRest(guest)
+          .catch(() => undefined)
+          .finally(endTurn);
+        if (level === "Pause" && after === undefined)
+          throw new QuorateError(
+            "Locked",
+            `guest "${guest.name}" began to run between its snapshots; they are made again`,
+          );
+        return { consistency: hold.atRest === "Stopped" && after === "Stopped" ? "Stopped" : "Crash" };
       };
     }
     const limitMs = level === "Pause" ? (this.#limits.get(guestId(guest)) ?? LIMIT_MS) : LIMIT_MS;
     const heldMs = () => this.#clock.elapsedMs() - sinceMs;
+    // The time that a guest may take beyond the default to freeze is not taken from the snapshots.
+    const grantedMs = Math.min(heldMs(), freezeTimeoutMs(guest) - LIMIT_MS);
     const done = new AbortController();
     // A slow guest must leave the snapshots some time.
     const ended = this.#clock
-      .sleep(Math.max(limitMs - heldMs(), limitMs / 2), done.signal)
+      .sleep(Math.max(limitMs + grantedMs - heldMs(), limitMs / 2), done.signal)
       .catch(() => {})
       .then(async () => {
         const early = !done.signal.aborted;
@@ -69,7 +80,7 @@ export class SnapshotHolds {
       });
     // A failure is told when the caller lets go.
     ended.catch(() => {});
-    return async () => {
+    return async (): Promise<Held> => {
       done.abort();
       const neededMs = heldMs();
       const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * neededMs, 4 * limitMs)));
@@ -78,7 +89,8 @@ export class SnapshotHolds {
       if (early && level === "Pause") throw tooSlow(guest, afterMs, neededMs, nextMs);
       if (early) hold.notes.push("it went on before the snapshot was done, which is like a disk after a power cut");
       const how = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
-      return [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
+      const note = [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
+      return { consistency: hold.frozen && !early ? "Frozen" : "Crash", note };
     };
   }
 
@@ -91,20 +103,26 @@ export class SnapshotHolds {
     });
   }
 
+  /** Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold. */
+  async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
+    if (!this.#turns.isTaken(guestId(key)) && !this.#freezes.isThawing(key)) await this.#turns.run(guestId(key), work);
+  }
+
   /** The machine is started anew. Holds of its earlier process no longer count. */
   async forget(key: GuestKey): Promise<void> {
     await this.#pauses.forget(key);
     await this.#freezes.forget(key);
   }
 
-  async #begin(guest: GuestDefinition, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
-    if (await this.#pauses.isLeftAlone(guest)) return;
+  async #begin(guest: Machine, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
+    hold.atRest = await this.#pauses.atRest(guest);
+    if (hold.atRest !== undefined) return;
     const begins = () => {
       hold.sinceMs ??= this.#clock.elapsedMs();
     };
-    if (guest.machine?.agent === true) {
+    if (guest.spec.agent === "Enabled") {
       try {
-        await this.#freezes.freeze(guest, begins);
+        await this.#freezes.freeze(guest, freezeTimeoutMs(guest), begins);
         hold.frozen = true;
       } catch (error) {
         hold.notes.push(`not frozen: ${classify(error).message}`);
@@ -139,6 +157,10 @@ export class SnapshotHolds {
       notes.push(`the thaw is repeated until it is confirmed: ${classify(error).message}`);
     });
   }
+}
+
+function freezeTimeoutMs({ spec }: Machine): number {
+  return (spec.freezeTimeoutSeconds ?? 1) * 1000;
 }
 
 function tooSlow({ name }: GuestKey, afterMs: number, neededMs: number, nextMs: number): QuorateError {

@@ -1,28 +1,107 @@
+/** The host's ends of a machine's network interfaces. */
+import type { GuestNetwork } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { NetworkDefinition } from "../driver.ts";
-import { tapName } from "../names.ts";
+import type { GuestFault } from "../driver.ts";
+import { macAddressOf, tapName } from "../names.ts";
+import type { Machine } from "./shape.ts";
 
 const TIMEOUT_MS = 15_000;
+const NET = "/sys/class/net";
+const IFF_UP = 1;
 
-/**
- * Makes the host's ends of a machine's network interfaces, for this user only, and adds each to its bridge. Leftovers of an earlier run are
- * removed first.
- */
-export async function plug(
-  host: Host,
-  { vmid, networks, user }: { vmid: number; networks: readonly NetworkDefinition[]; user?: number | undefined },
-): Promise<void> {
-  const owner = user === undefined ? [] : ["user", String(user)];
-  await unplug(host, vmid, networks);
-  for (const [i, { bridge }] of networks.entries()) {
-    const tap = tapName(vmid, i);
-    await host.run("ip", ["tuntap", "add", "dev", tap, "mode", "tap", ...owner], { timeoutMs: TIMEOUT_MS });
-    await host.run("ip", ["link", "set", "dev", tap, "master", bridge, "up"], { timeoutMs: TIMEOUT_MS });
+export interface Tap extends Pick<GuestNetwork, "name" | "bridge" | "vlan"> {
+  /** Its name on the host. */
+  readonly device: string;
+  /** That of the guest's card. */
+  readonly macAddress: string;
+}
+
+export function tapsOf(guest: Machine): Tap[] {
+  return (guest.spec.networks ?? []).map(({ name, bridge, vlan, macAddress }, i) => ({
+    ...{ name, bridge, device: tapName(guest.vmid, i) },
+    macAddress: (macAddress ?? macAddressOf(guest, guest.vmid, name)).toLowerCase(),
+    ...(vlan === undefined ? {} : { vlan }),
+  }));
+}
+
+export async function listBridges(host: Host): Promise<string[]> {
+  const names = await host.folders.list(NET);
+  const areBridges = await Promise.all(
+    names.map((name) => host.folders.isThere(`${NET}/${name}/bridge`).catch(() => false)),
+  );
+  return names.filter((_, i) => areBridges[i]).sort();
+}
+
+/** The MTU of the tap's bridge. @throws QuorateError BridgeMissing if the tap cannot be plugged in as it is defined */
+export async function requireBridge(host: Host, { name, bridge, vlan }: Tap): Promise<number> {
+  const unfit = (why: string) => new QuorateError("BridgeMissing", `network "${name}": ${why}`);
+  if (!(await host.folders.isThere(`${NET}/${bridge}/bridge`)))
+    throw unfit(`this node has no bridge ${bridge}; create it on every node, or correct the guest's networks`);
+  if (vlan !== undefined && (await attribute(host, bridge, "bridge/vlan_filtering")) !== "1")
+    throw unfit(`VLAN ${vlan} needs a VLAN-aware bridge; on every node, turn vlan_filtering on for ${bridge}`);
+  return Number(await attribute(host, bridge, "mtu"));
+}
+
+/** Makes the taps, for this user only, and adds each to its bridge. Leftovers of an earlier run are removed first. */
+export async function plug(host: Host, taps: readonly Tap[], user: number): Promise<void> {
+  await unplug(host, taps);
+  for (const tap of taps) {
+    await run(host, "ip", "tuntap", "add", "dev", tap.device, "mode", "tap", "user", String(user));
+    // The host must not speak on the guest's network from this port.
+    await run(host, "ip", "link", "set", "dev", tap.device, "addrgenmode", "none").catch(() => {});
+    await join(host, tap);
   }
 }
 
-export async function unplug(host: Host, vmid: number, networks: readonly NetworkDefinition[]): Promise<void> {
-  for (const i of networks.keys()) {
-    await host.run("ip", ["link", "delete", "dev", tapName(vmid, i)], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+export async function unplug(host: Host, taps: readonly Tap[]): Promise<void> {
+  for (const { device } of taps)
+    await host.run("ip", ["link", "delete", "dev", device], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+}
+
+/** Plugs taps in again that have left their bridge, as after a restart of the host's network. Starts no program while all is well. */
+export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFault | undefined> {
+  let fault: GuestFault | undefined;
+  for (const tap of taps) {
+    const flags = await attribute(host, tap.device, "flags");
+    const isJoined = await host.folders.isThere(`${NET}/${tap.bridge}/brif/${tap.device}`);
+    if (flags === undefined) {
+      const message = `network "${tap.name}": its tap ${tap.device} was deleted on the host; restart the guest`;
+      fault ??= { reason: "NetworkLost", message };
+    } else if (!isJoined || (Number(flags) & IFF_UP) === 0)
+      await join(host, tap).catch((error: unknown) => {
+        fault ??= { reason: "NetworkLost", message: classify(error).message };
+      });
   }
+  return fault;
+}
+
+/**
+ * A bridge takes the lowest MTU and hardware address of its ports. So the tap gets the bridge's MTU and a high address before it joins. It comes
+ * up last, so that no frame gets into another VLAN.
+ */
+async function join(host: Host, tap: Tap): Promise<void> {
+  const { device, bridge, vlan } = tap;
+  const mtu = await requireBridge(host, tap);
+  const own = await attribute(host, bridge, "address");
+  // Without other ports, the bridge would take even this address.
+  if (own !== undefined && !/^(00:){5}00$/.test(own) && (await host.folders.list(`${NET}/${bridge}/brif`)).length === 0)
+    await run(host, "ip", "link", "set", "dev", bridge, "address", own);
+  const high = `${tap.macAddress.startsWith("fe") ? "fa" : "fe"}${tap.macAddress.slice(2)}`;
+  await run(host, "ip", "link", "set", "dev", device, "down", "address", high, "mtu", String(mtu));
+  await run(host, "ip", "link", "set", "dev", device, "master", bridge);
+  if (vlan !== undefined) {
+    const untagged = (await attribute(host, bridge, "bridge/default_pvid")) ?? "0";
+    if (untagged !== "0") await run(host, "bridge", "vlan", "del", "dev", device, "vid", untagged);
+    await run(host, "bridge", "vlan", "add", "dev", device, "vid", String(vlan), "pvid", "untagged");
+  }
+  await run(host, "ip", "link", "set", "dev", device, "up");
+}
+
+async function attribute(host: Host, device: string, name: string): Promise<string | undefined> {
+  return (await host.readFile(`${NET}/${device}/${name}`))?.toString().trim();
+}
+
+async function run(host: Host, command: string, ...args: string[]): Promise<void> {
+  await host.run(command, args, { timeoutMs: TIMEOUT_MS });
 }

@@ -1,3 +1,3 @@
 /** Services of the host as guests. */
 export { ServiceDriver } from "./service.ts";
-export { SERVICE } from "./shape.ts";
+export { SERVICE, serviceProcess } from "./shape.ts";

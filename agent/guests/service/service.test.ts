@@ -5,6 +5,7 @@ import { FakeHost } from "../../host/testing/fake-host.ts";
 import type { StorageDriver } from "../../storage/index.ts";
 import type { GuestDefinition, GuestStatus } from "../driver.ts";
 import { Guests } from "../guests.ts";
+import { activateVolumes } from "../volumes.ts";
 
 const web: GuestDefinition = {
   namespace: "lab",
@@ -13,7 +14,9 @@ const web: GuestDefinition = {
   cpus: 0,
   memoryBytes: 0,
   volumes: [],
-  service: { unit: "web@1.service" },
+  driver: "Service",
+  spec: undefined,
+  unit: "web@1.service",
 };
 
 function shown(active: string, load = "loaded"): string {
@@ -54,11 +57,11 @@ test("a service is what systemd says it is, and unknown when systemd says nothin
 });
 
 test("all are asked for at once, and one that systemd does not tell of leaves the others known", async () => {
-  const other = { ...web, name: "other", service: { unit: "other.service" } };
-  const wrong = { ...web, name: "wrong", service: { unit: "wrong" } };
+  const other = { ...web, name: "other", unit: "other.service" };
+  const wrong = { ...web, name: "wrong", unit: "wrong" };
   const { host, guests } = on(`${shown("active")}\nId=alias.service\nActiveState=active\n`);
   using _ = host;
-  const states = await guests.states([web, wrong, other, { ...web, machine: {} }]);
+  const states = await guests.states([web, wrong, other, { ...web, driver: "Other" }]);
   assert.deepEqual(
     states.map(({ state }) => state),
     ["Running", "Unknown", "Unknown", "Unknown"],
@@ -80,7 +83,10 @@ test("a running one tells its process and since when", async () => {
 test("one that is not on the host is not started, and the error says what to do", async () => {
   const { host, guests } = on(shown("inactive", "not-found"));
   using _ = host;
-  await assert.rejects(guests.start(web), { reason: "StartFailed", message: /install it on every node/ });
+  await assert.rejects(guests.start(web, { disks: [] }), {
+    reason: "StartFailed",
+    message: /install it on every node/,
+  });
   assert.ok(!host.commands.some((line) => line.includes(" start ")));
 });
 
@@ -96,7 +102,7 @@ test("its start is asked for last, when all it needs is there, and refused then 
   ] as const) {
     const { host, guests } = on(shown("inactive", load));
     using _ = host;
-    await assert.rejects(guests.start(web, undefined, launch), { reason });
+    await assert.rejects(guests.start(web, { disks: [], launch }), { reason });
     assert.equal(asked, times);
     assert.ok(!host.commands.some((line) => line.includes(" start ")));
   }
@@ -110,7 +116,7 @@ test("a unit that an older Guest has is started and stopped for that one alone",
     storage: () => undefined,
     ownerOfUnit: (unit) => (unit === "web@1.service" ? "shop" : undefined),
   });
-  await assert.rejects(guests.start(web), {
+  await assert.rejects(guests.start(web, { disks: [] }), {
     reason: "UnitTaken",
     message: /that of Guest "shop", .* older than "web"/,
   });
@@ -121,7 +127,7 @@ test("a unit that an older Guest has is started and stopped for that one alone",
   assert.ok(!host.commands.some((line) => / (stop|kill) /.test(line)));
   const shop = { ...web, name: "shop" };
   assert.equal((await stateOf(guests, shop)).state, "Running");
-  await guests.start(shop);
+  await guests.start(shop, { disks: [] });
   assert.ok(host.commands.some((line) => line.includes(" start ")));
 });
 
@@ -136,8 +142,12 @@ test("one with volumes is started when each of them is this node's own, and not 
       activated.push(`${volume} of ${uid}`);
       return { path: volume === "block" ? "/dev/zvol/tank/vm-7-block" : "/tank/disk.raw" };
     },
+    grow: async () => false,
   } as unknown as StorageDriver;
-  const guests = new Guests({ host, storage: (name) => (name === "tank" ? driver : undefined) });
+  const storage = (name: string) => (name === "tank" ? driver : undefined);
+  const guests = new Guests({ host, storage });
+  const start = async (guest: GuestDefinition) =>
+    guests.start(guest, { disks: await activateVolumes(host, guest, storage) });
   const volume = (name: string, storage = "tank") => ({ vmid: 7, volume: name, storage, sizeBytes: 512 });
   const isStarted = () => host.commands.some((line) => line.includes(" start "));
   for (const [volumes, reason] of [
@@ -145,11 +155,11 @@ test("one with volumes is started when each of them is this node's own, and not 
     [[volume("data", "other")], "StorageMissing"],
     [[volume("block")], "InvalidDefinition"],
   ] as const) {
-    await assert.rejects(guests.start({ ...web, volumes }), { reason });
+    await assert.rejects(start({ ...web, volumes }), { reason });
     assert.equal(isStarted(), false);
   }
   activated.length = 0;
-  await guests.start({ ...web, uid: "u1", volumes: [volume("data"), volume("more")] });
+  await start({ ...web, uid: "u1", volumes: [volume("data"), volume("more")] });
   assert.deepEqual(activated, ["data of u1", "more of u1"]);
   assert.equal(isStarted(), true);
 });
@@ -157,7 +167,7 @@ test("one with volumes is started when each of them is this node's own, and not 
 test("one whose Guest was deleted runs on, and this host goes on to say so, also after its agent was started again", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
-  await guests.start(web);
+  await guests.start(web, { disks: [] });
   const here = async (agent: Guests, namespace = "lab") => [...(await agent.here([], namespace, "n1")).keys()];
   assert.deepEqual(await here(guests), ["web"]);
   const next = new Guests({ host, storage: () => undefined });
@@ -195,12 +205,12 @@ test("one that does not run writes nothing, so it needs no pause", async () => {
   }
 });
 
-test("only the name of a service is taken, and exactly one kind of guest", async () => {
+test("only the name of a service is taken, and only a driver of this host", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   for (const unit of ["", "--force.service", "web", "a b.service", "../x.service", "shutdown.target"]) {
-    await assert.rejects(guests.start({ ...web, service: { unit } }), { reason: "InvalidDefinition" }, unit);
+    await assert.rejects(guests.start({ ...web, unit }, { disks: [] }), { reason: "InvalidDefinition" }, unit);
   }
-  await assert.rejects(guests.start({ ...web, machine: {} }), { reason: "InvalidDefinition" });
+  await assert.rejects(guests.start({ ...web, driver: "Other" }, { disks: [] }), { reason: "InvalidDefinition" });
   assert.deepEqual(host.commands, []);
 });

@@ -1,11 +1,10 @@
 import type { Guest } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { StorageDriver } from "../../storage/index.ts";
-import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, StopOptions, Suspects } from "../driver.ts";
+import type { GuestDriver, GuestProcess, GuestStatus, StartOptions, StopOptions, Suspects } from "../driver.ts";
 import { invalid } from "../names.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
-import { blockDevice, storageOf } from "../volumes.ts";
+import { serviceProcess } from "./shape.ts";
 
 /**
  * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains `namespace/name` of the Guest.
@@ -17,8 +16,6 @@ const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: 
 
 export interface ServiceOptions {
   readonly host: Host;
-  /** The storages this node has. */
-  readonly storage: (name: string) => StorageDriver | undefined;
   /** The name of the Guest that owns this unit. Undefined when no other Guest claims it. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
@@ -27,26 +24,17 @@ export interface ServiceOptions {
 export class ServiceDriver implements GuestDriver {
   readonly #host: Host;
   readonly #units: HostUnits;
-  readonly #storage: ServiceOptions["storage"];
   readonly #ownerOfUnit: (unit: string) => string | undefined;
   /** The content of the marks that this agent wrote, by unit. */
   readonly #marked = new Map<string, string>();
 
-  readonly canPause = false;
+  readonly name = "Service";
+  readonly stopsWithHost = true;
 
-  constructor({ host, storage, ownerOfUnit }: ServiceOptions) {
+  constructor({ host, ownerOfUnit }: ServiceOptions) {
     this.#host = host;
-    this.#storage = storage;
     this.#ownerOfUnit = ownerOfUnit ?? (() => undefined);
     this.#units = new HostUnits(host);
-  }
-
-  runs({ service }: GuestProcess): boolean {
-    return service !== undefined;
-  }
-
-  unit(guest: GuestProcess): string {
-    return serviceUnit(guest);
   }
 
   /** If several Guests name one unit, only the oldest runs. */
@@ -63,38 +51,31 @@ export class ServiceDriver implements GuestDriver {
     const known = new Set(marked);
     const ask = guests.flatMap(({ metadata: { name }, spec: { service }, status }): GuestProcess[] => {
       const isOurs = service !== undefined && (status?.nodeName === node || known.has(service.unit));
-      return isOurs ? [{ namespace, name, service }] : [];
+      return isOurs ? [serviceProcess({ namespace, name }, service.unit)] : [];
     });
     const claimed = new Set(guests.map(({ spec }) => spec.service?.unit));
     const unclaimed = marked.filter((unit) => !claimed.has(unit));
-    return { ask, nameless: unclaimed.length === 0 ? [] : await this.#nameless(unclaimed, namespace) };
+    const strays = unclaimed.length === 0 ? [] : await this.#running(unclaimed);
+    return { ask, nameless: strays.filter((guest) => guest.namespace === namespace).map(({ name }) => name) };
   }
 
-  /** The names of the guests for which these units were started, if they still run. */
-  async #nameless(units: readonly string[], namespace: string): Promise<string[]> {
-    const names = new Map<string, string>();
-    for (const unit of units) {
-      const [whose, name] = String((await this.#host.readFile(`${MARKS}/${unit}`)) ?? "").split("/");
-      if (whose === namespace && name !== undefined) names.set(unit, name);
-    }
-    const told = await this.#units.statuses([...names.keys()]);
-    return [...names].flatMap(([unit, name]) => (hasEnded(told.get(unit)) ? [] : [name]));
+  async running(): Promise<GuestProcess[]> {
+    return this.#running(await markedServices(this.#host));
   }
 
-  async runningUnits(_namespace: string, guests: readonly GuestProcess[]): Promise<string[]> {
-    const known = new Set(await markedServices(this.#host));
-    return guests.flatMap(({ service }) => (service && known.has(service.unit) ? [service.unit] : []));
-  }
-
-  /** Units that ran here as guests in this boot. */
-  async remaining(): Promise<string[]> {
-    const units = await markedServices(this.#host);
+  /** The guests for which these units were started, if they still run. A mark that names no guest gives empty names. */
+  async #running(units: readonly string[]): Promise<GuestProcess[]> {
     const told = await this.#units.statuses(units);
-    return units.filter((unit) => !hasEnded(told.get(unit)));
+    const running: GuestProcess[] = [];
+    for (const unit of units.filter((each) => !hasEnded(told.get(each)))) {
+      const [namespace = "", name = ""] = String((await this.#host.readFile(`${MARKS}/${unit}`)) ?? "").split("/");
+      running.push(serviceProcess({ namespace, name }, unit));
+    }
+    return running;
   }
 
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    const units = guests.map(({ service }) => service?.unit ?? "");
+    const units = guests.map(({ unit }) => unit);
     try {
       const told = await this.#units.statuses(units.filter((unit) => UNIT.test(unit)));
       return await Promise.all(
@@ -105,15 +86,13 @@ export class ServiceDriver implements GuestDriver {
     }
   }
 
-  async start(guest: GuestDefinition, _signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
-    for (const ref of guest.volumes) {
-      const { path } = await storageOf(guest, ref, this.#storage).activate(ref, guest.uid);
-      // Nothing is mounted for a device. The service would write to the host's own disk, of which there is no copy.
-      if ((await blockDevice(this.#host, path)) !== undefined)
-        throw invalid(
-          `guest "${guest.name}" is a service, and its volume "${ref.volume}" is a block device; give it a volume on a storage with volumeFormat: File`,
-        );
-    }
+  async start(guest: GuestProcess, { disks, launch }: StartOptions): Promise<void> {
+    // Nothing is mounted for a device. The service would write to the host's own disk, of which there is no copy.
+    const block = disks.find(({ device }) => device !== undefined);
+    if (block !== undefined)
+      throw invalid(
+        `guest "${guest.name}" is a service, and its volume "${block.volume}" is a block device; give it a volume on a storage with volumeFormat: File`,
+      );
     const unit = serviceUnit(guest);
     const owner = this.#owner(guest);
     if (owner !== undefined) throw new QuorateError("UnitTaken", unitTaken(unit, owner, guest.name));
@@ -130,7 +109,7 @@ export class ServiceDriver implements GuestDriver {
     });
   }
 
-  async stop(guest: GuestDefinition, { timeoutSeconds }: StopOptions): Promise<void> {
+  async stop(guest: GuestProcess, { timeoutSeconds }: StopOptions): Promise<void> {
     // The running unit belongs to the other Guest, which nobody wants to stop.
     if (this.#owner(guest) !== undefined) return;
     const unit = serviceUnit(guest);
@@ -143,32 +122,20 @@ export class ServiceDriver implements GuestDriver {
       throw new QuorateError("StopFailed", `unit ${unit} does not end; look at systemctl status ${unit}`);
   }
 
-  /** A service cannot be paused. So this fails for a running service whose volumes cannot all be snapshotted at one moment. */
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<() => Promise<void>> {
-    const nothing = async () => {};
-    if (level === "Freeze") return nothing;
-    const unit = serviceUnit(guest);
-    if (hasEnded(await this.#units.status(unit))) return nothing;
-    throw new QuorateError(
-      "CannotPause",
-      `guest "${guest.name}" is a service, which cannot be paused, and its volumes cannot be snapshotted at one moment: on several storages, or on userland ZFS, the snapshots would show different moments. Keep one volume for it, or all on one storage with kernel ZFS, or set replicate: false on the others`,
-    );
-  }
-
   /** The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one never runs. */
   #owner(guest: GuestProcess): string | undefined {
-    const owner = this.#ownerOfUnit(guest.service?.unit ?? "");
+    const owner = this.#ownerOfUnit(guest.unit);
     return owner === guest.name ? undefined : owner;
   }
 
   #ofAnother(guest: GuestProcess): GuestStatus | undefined {
     const owner = this.#owner(guest);
     if (owner === undefined) return undefined;
-    return { state: "Stopped", message: unitTaken(guest.service?.unit ?? "", owner, guest.name) };
+    return { state: "Stopped", message: unitTaken(guest.unit, owner, guest.name) };
   }
 
   async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
-    const unit = guest.service?.unit ?? "";
+    const unit = guest.unit;
     if (told === undefined) return { state: "Unknown", message: `systemd of this host does not say how ${unit} is` };
     const { active, loaded, result, mainPid, startedAt } = told;
     if (!loaded) return { state: "Stopped", message: `unit ${unit} is not on this host` };
@@ -212,8 +179,7 @@ function unitTaken(unit: string, owner: string, guest: string): string {
 const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.service$/;
 
 /** @throws QuorateError InvalidDefinition */
-export function serviceUnit({ service, name }: GuestProcess): string {
-  const unit = service?.unit ?? "";
+function serviceUnit({ unit, name }: GuestProcess): string {
   if (UNIT.test(unit)) return unit;
   throw invalid(`guest "${name}": ${JSON.stringify(unit)} is no name of a service; expected e.g. web.service`);
 }

@@ -1,8 +1,12 @@
-import type { GuestShape } from "../driver.ts";
+import type { GuestKey, GuestProcess, GuestShape } from "../driver.ts";
 
-/** Services of the host. */
-export const SERVICE: GuestShape = {
+export function serviceProcess({ namespace, name }: GuestKey, unit: string): GuestProcess {
+  return { namespace, name, driver: "Service", unit };
+}
+
+/** Services of the host. Their unit says all. */
+export const SERVICE: GuestShape<undefined> = {
   process: ({ metadata: { name }, spec: { service } }, namespace) =>
-    service === undefined ? undefined : { namespace, name, service },
-  definition: ({ spec: { service } }) => (service === undefined ? undefined : { service: { unit: service.unit } }),
+    service && serviceProcess({ namespace, name }, service.unit),
+  spec: () => undefined,
 };

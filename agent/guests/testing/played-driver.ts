@@ -1,50 +1,36 @@
 import type { Guest } from "../../../crds/index.ts";
-import type { GuestDefinition, GuestDriver, GuestProcess, GuestStatus, Suspects } from "../driver.ts";
+import type { GuestDriver, GuestProcess, GuestStatus, StartOptions, Suspects } from "../driver.ts";
+import { serviceProcess } from "../service/index.ts";
 
 /** A driver that runs services by remembering that it does. */
 export class PlayedDriver implements GuestDriver {
-  readonly canPause = true;
-  readonly running = new Set<string>();
-
-  runs({ service }: GuestProcess): boolean {
-    return service !== undefined;
-  }
-
-  unit({ name }: GuestProcess): string {
-    return `played-${name}.service`;
-  }
+  readonly name: string = "Service";
+  readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };
+  readonly started = new Set<string>();
 
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    return guests.map(({ name }) => ({ state: this.running.has(name) ? "Running" : "Stopped" }));
+    return guests.map(({ name }) => ({ state: this.started.has(name) ? "Running" : "Stopped" }));
   }
 
-  async start({ name }: GuestDefinition, _signal?: AbortSignal, launch?: () => Promise<void>): Promise<void> {
+  async start({ name }: GuestProcess, { launch }: StartOptions): Promise<void> {
     await launch?.();
-    this.running.add(name);
+    this.started.add(name);
   }
 
-  async stop({ name }: GuestDefinition): Promise<void> {
-    this.running.delete(name);
-  }
-
-  async quiesce(): Promise<() => Promise<void>> {
-    return async () => undefined;
+  async stop({ name }: GuestProcess): Promise<void> {
+    this.started.delete(name);
   }
 
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     const ask = guests.flatMap(({ metadata: { name }, spec: { service }, status }): GuestProcess[] => {
-      const isOurs = service !== undefined && (status?.nodeName === node || this.running.has(name));
-      return isOurs ? [{ namespace, name, service }] : [];
+      const isOurs = service !== undefined && (status?.nodeName === node || this.started.has(name));
+      return isOurs ? [serviceProcess({ namespace, name }, service.unit)] : [];
     });
-    return { ask, nameless: [...this.running].filter((name) => !known.has(name)) };
+    return { ask, nameless: [...this.started].filter((name) => !known.has(name)) };
   }
 
-  async runningUnits(): Promise<string[]> {
-    return [...this.running].map((name) => `played-${name}.service`);
-  }
-
-  async remaining(): Promise<string[]> {
-    return [...this.running];
+  async running(): Promise<GuestProcess[]> {
+    return [...this.started].map((name) => serviceProcess({ namespace: "lab", name }, `played-${name}.service`));
   }
 }

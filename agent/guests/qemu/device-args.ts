@@ -1,0 +1,145 @@
+/** QEMU's arguments for the devices of a machine, each at the address that its hardware record gives. Pure. */
+import type { GuestDevice, GuestHardware } from "../../../crds/index.ts";
+import type { Disk, Media } from "../driver.ts";
+import { invalid } from "../names.ts";
+import { AGENT_SOCKET } from "./guest-agent.ts";
+import { SATA_PORTS } from "./hardware.ts";
+import { bootVolumes, type Machine } from "./shape.ts";
+import type { Tap } from "./taps.ts";
+
+/** What a machine's devices are connected to on this host. */
+export interface Backends {
+  readonly hardware: GuestHardware;
+  readonly disks: readonly Disk[];
+  readonly media: Media;
+  readonly taps: readonly (Tap & { readonly mtu: number })[];
+  readonly ioUring: boolean;
+  readonly vhostNet: boolean;
+}
+
+/** A free function of the chipset's slot: no device ever had this address, and the bridge takes no slot. */
+const BRIDGE = { driver: "pci-bridge", id: "bridge", chassis_nr: 1, shpc: false, bus: "pcie.0", addr: "1f.7" };
+
+/** Devices that need nothing of the host, and controllers. */
+const CARDS: Readonly<Record<string, object>> = {
+  // Boot loaders with a graphical terminal hang without it.
+  screen: { driver: "VGA" },
+  rng: { driver: "virtio-rng-pci" },
+  balloon: { driver: "virtio-balloon-pci", "free-page-reporting": true },
+  watchdog: { driver: "i6300esb" },
+  agent: { driver: "virtio-serial-pci" },
+  usb: { driver: "qemu-xhci" },
+  scsi: { driver: "virtio-scsi-pci", iothread: "io" },
+  sata: { driver: "ich9-ahci" },
+};
+
+export function deviceArguments(guest: Machine, backends: Backends): string[] {
+  const { devices } = backends.hardware;
+  const has = (name: string) => devices.some((each) => each.name === name);
+  const boots = bootOrder(guest);
+  return [
+    ...["-object", "iothread,id=io"],
+    ...(devices.some(({ bus }) => bus === "PCIBridge") ? json("-device", BRIDGE) : []),
+    // The record has controllers before their disks.
+    ...devices.flatMap((device) => {
+      const { before = [], settings } = describe(guest, device, backends);
+      const index = boots.indexOf(device.name) + 1;
+      const boot = index === 0 ? {} : { bootindex: index };
+      return [...before, ...json("-device", { ...settings, id: idOf(device), ...addressOf(device), ...boot })];
+    }),
+    ...(has("usb") ? json("-device", { driver: "usb-tablet", bus: "usb.0" }) : []),
+    ...(has("agent") ? ["-chardev", `socket,id=channel,path=${AGENT_SOCKET},server=on,wait=off`] : []),
+    ...(has("agent")
+      ? json("-device", { driver: "virtserialport", chardev: "channel", name: "org.qemu.guest_agent.0" })
+      : []),
+  ];
+}
+
+/** The name of the block node of a volume, a CD or the seed. QEMU allows 31 characters, so it is made of the address. */
+export function nodeName({ bus, slot }: GuestDevice): string {
+  return `disk-${bus.toLowerCase()}-${slot}`;
+}
+
+export function json(option: string, value: object): string[] {
+  return [option, JSON.stringify(value)];
+}
+
+/** The protocol node of a disk. Flushes of the guest always reach the disk. */
+export function fileNode({ path, direct, device }: Disk, ioUring: boolean): object {
+  return {
+    driver: device === undefined ? "file" : "host_device",
+    filename: path,
+    // Native I/O needs O_DIRECT. io_uring hands buffered I/O to threads as well.
+    aio: !direct ? "threads" : ioUring ? "io_uring" : "native",
+    discard: "unmap",
+    cache: { direct, "no-flush": false },
+  };
+}
+
+export function readOnlyNode(name: string, filename: string): string[] {
+  const file = { driver: "file", filename, "read-only": true };
+  return json("-blockdev", { driver: "raw", "node-name": name, "read-only": true, file });
+}
+
+function describe(guest: Machine, device: GuestDevice, backends: Backends): { before?: string[]; settings: object } {
+  const [kind = "", name = ""] = device.name.split("/");
+  const drive = nodeName(device);
+  const required = <T>(value: T | undefined): T => {
+    if (value === undefined) throw invalid(`guest "${guest.name}": ${device.name} has nothing on the host`);
+    return value;
+  };
+  if (kind === "volume") {
+    const file = fileNode(required(backends.disks.find(({ volume }) => volume === name)), backends.ioUring);
+    const node = { driver: "raw", "node-name": drive, discard: "unmap", "detect-zeroes": "unmap", file };
+    // A failed write pauses the machine and is repeated, so a full pool damages no file system.
+    const common = { drive, serial: name.slice(0, 20), "write-cache": "on", werror: "stop" };
+    return { before: json("-blockdev", node), settings: { ...diskModel(device), ...common } };
+  }
+  if (kind === "cd")
+    return { before: readOnlyNode(drive, required(backends.media.cds?.[name])), settings: { driver: "ide-cd", drive } };
+  // Not a CD: the kernels of cloud images have no SATA driver.
+  if (kind === "seed")
+    return {
+      before: readOnlyNode(drive, required(backends.media.seed)),
+      settings: { driver: "virtio-blk-pci", drive, serial: "cloud-init" },
+    };
+  if (kind !== "network") return { settings: required(CARDS[kind]) };
+  const { device: tap, macAddress: mac, mtu } = required(backends.taps.find((each) => each.name === name));
+  const isVirtio = guest.spec.networks?.find((each) => each.name === name)?.model !== "E1000e";
+  const vhost = isVirtio && backends.vhostNet ? "on" : "off";
+  const model = isVirtio
+    ? { driver: "virtio-net-pci", ...(mtu === 1500 ? {} : { host_mtu: mtu }) }
+    : { driver: "e1000e" };
+  return {
+    before: ["-netdev", `tap,id=${tap},ifname=${tap},script=no,downscript=no,vhost=${vhost}`],
+    settings: { ...model, netdev: tap, mac },
+  };
+}
+
+function diskModel({ bus }: GuestDevice): object {
+  if (bus === "SCSI") return { driver: "scsi-hd" };
+  return bus === "SATA" ? { driver: "ide-hd" } : { driver: "virtio-blk-pci", iothread: "io" };
+}
+
+function addressOf({ bus, slot }: GuestDevice): object {
+  if (bus === "SCSI") return { bus: "scsi.0", "scsi-id": slot, lun: 0 };
+  if (bus === "SATA") return { bus: `sata-${Math.floor(slot / SATA_PORTS)}.${slot % SATA_PORTS}` };
+  // The chipset's own SATA controller.
+  if (bus === "CD") return { bus: `ide.${slot}` };
+  return { bus: bus === "PCI" ? "pcie.0" : BRIDGE.id, addr: slot.toString(16) };
+}
+
+function idOf({ name }: GuestDevice): string {
+  return name.replace("/", "-");
+}
+
+/** The devices to boot from. Those with a `bootOrder` come first, then the first volume if none has one, then the other CD drives. */
+function bootOrder(guest: Machine): string[] {
+  const [unordered, last] = [101, 102];
+  const volumes = bootVolumes(guest).map(({ volume, bootOrder = unordered }) => ({
+    name: `volume/${volume}`,
+    bootOrder,
+  }));
+  const cds = (guest.spec.cdDrives ?? []).map(({ name, bootOrder = last }) => ({ name: `cd/${name}`, bootOrder }));
+  return [...volumes, ...cds].sort((a, b) => a.bootOrder - b.bootOrder).map(({ name }) => name);
+}

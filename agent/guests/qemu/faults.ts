@@ -1,0 +1,112 @@
+import type { Clock } from "../../../lib/clock.ts";
+import type { Host } from "../../host/index.ts";
+import type { GuestFault, GuestKey } from "../driver.ts";
+import { guestId } from "../names.ts";
+import type { Monitors } from "./monitors.ts";
+import type { QmpEvent } from "./qmp.ts";
+
+/** Holds a file with QEMU's last state for each machine that was ended for a failure. */
+const FAILED = "/run/quorate/failed";
+/** A write that is repeated fails again within this time, or has worked. */
+const RETRY_MS = 2_000;
+
+/** The states of QEMU from which a machine does not go on. */
+const FAILURES: ReadonlyMap<string, GuestFault> = new Map([
+  ["guest-panicked", { reason: "Panicked", message: "its kernel panicked; kubectl quorate logs shows its console" }],
+  [
+    "watchdog",
+    { reason: "WatchdogFired", message: "it hung, and its watchdog fired; kubectl quorate logs shows its console" },
+  ],
+  [
+    "internal-error",
+    { reason: "EmulatorError", message: "QEMU or KVM had an internal error; see the kernel log of the host" },
+  ],
+]);
+
+/** Why machines stand still: for a failed write, which is repeated, or for good. */
+export class Faults {
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #monitors: Monitors;
+  /** Machines whose last failed write hit a quota. QEMU says that only in the event. */
+  readonly #overQuota = new Set<string>();
+  readonly #retried = new Map<string, { readonly at: number; readonly fault: GuestFault }>();
+
+  constructor(host: Host, clock: Clock, monitors: Monitors) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#monitors = monitors;
+  }
+
+  heard(key: GuestKey, { event, data }: QmpEvent): void {
+    if (event !== "BLOCK_IO_ERROR") return;
+    if (/quota/i.test(String((data as { reason?: unknown } | undefined)?.reason))) this.#overQuota.add(guestId(key));
+    else this.#overQuota.delete(guestId(key));
+  }
+
+  /** @param said QEMU's run state */
+  async of(key: GuestKey, said: string): Promise<GuestFault | undefined> {
+    if (said === "io-error") return this.#writeFault(key);
+    const retried = this.#retried.get(guestId(key));
+    const isRetrying = said === "running" && retried !== undefined && this.#clock.elapsedMs() - retried.at < RETRY_MS;
+    return isRetrying ? retried.fault : FAILURES.get(said);
+  }
+
+  /** Lets a machine repeat the write that failed. If that fails again, the machine pauses again. */
+  async retry(key: GuestKey): Promise<void> {
+    await this.#monitors.with(key, async (qmp) => {
+      const fault = this.#describe(key, await qmp.command("query-block"));
+      this.#retried.set(guestId(key), { at: this.#clock.elapsedMs(), fault });
+      await qmp.command("cont");
+    });
+  }
+
+  /** Records the failure, before the machine is ended for it. @returns false if this state is no failure */
+  async record(key: GuestKey, said: string): Promise<boolean> {
+    if (!FAILURES.has(said)) return false;
+    await this.#host.writeFileAtomic(mark(key), said, { mode: 0o600, untilReset: true });
+    return true;
+  }
+
+  /** The failure with which the machine's last run on this host ended. */
+  async last(key: GuestKey): Promise<GuestFault | undefined> {
+    return FAILURES.get(String(await this.#host.readFile(mark(key))));
+  }
+
+  /** The names of the machines that have a `last` failure. */
+  async failed(namespace: string): Promise<string[]> {
+    const ids = await this.#host.folders.list(FAILED);
+    return ids.filter((id) => id.startsWith(`${namespace}.`)).map((id) => id.slice(namespace.length + 1));
+  }
+
+  async forget(key: GuestKey): Promise<void> {
+    this.#retried.delete(guestId(key));
+    this.#overQuota.delete(guestId(key));
+    await this.#host.removeFile(mark(key));
+  }
+
+  async #writeFault(key: GuestKey): Promise<GuestFault> {
+    return this.#describe(key, await this.#monitors.command(key, "query-block"));
+  }
+
+  #describe(key: GuestKey, blocks: unknown): GuestFault {
+    const failed = (blocks as { qdev?: string; "io-status"?: string }[]).find(
+      (each) => (each["io-status"] ?? "ok") !== "ok",
+    );
+    const [, name] = /volume-([a-z0-9-]{1,32})/.exec(failed?.qdev ?? "") ?? [];
+    const volume = name === undefined ? "a volume" : `volume "${name}"`;
+    if (failed?.["io-status"] === "nospace" || this.#overQuota.has(guestId(key)))
+      return {
+        reason: "NoSpace",
+        message: `it is paused: the storage of ${volume} is full. Free some space, and it resumes by itself`,
+      };
+    return {
+      reason: "IOError",
+      message: `it is paused: writes to ${volume} fail. Repair the storage, and it resumes by itself`,
+    };
+  }
+}
+
+function mark(key: GuestKey): string {
+  return `${FAILED}/${guestId(key)}`;
+}

@@ -1,0 +1,148 @@
+/** The virtual hardware of a machine: chosen once, and changed only where its definition changes. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  type Guest,
+  type GuestDevice,
+  type GuestHardware,
+  hadDisks,
+  type NodeMachines,
+  newVolumes,
+} from "../../../crds/index.ts";
+import { invalid } from "../names.ts";
+import { diskVolumes, type Machine } from "./shape.ts";
+
+/** A machine type without a version: the next start chooses one. */
+const ANY_Q35 = "q35";
+export const SATA_PORTS = 6;
+
+/** The families of CPU models that are chosen by default, the best first. */
+const CPU_FAMILIES = [
+  ...["GraniteRapids", "EPYC-Turin", "SapphireRapids", "EPYC-Genoa", "Icelake-Server", "EPYC-Milan"],
+  ...["Cascadelake-Server", "EPYC-Rome", "Skylake-Server", "EPYC", "Skylake-Client", "Broadwell", "Haswell"],
+  ...["IvyBridge", "SandyBridge", "Westmere", "Nehalem", "qemu64"],
+];
+
+type Address = Pick<GuestDevice, "bus" | "slot">;
+
+/** Devices of one kind take addresses from one list, in its order. */
+const ADDRESSES = {
+  PCI: [...slots("PCI", 1, 30), ...slots("PCIBridge", 1, 31)],
+  SCSI: slots("SCSI", 0, 15),
+  SATA: slots("SATA", 0, 15),
+  CD: slots("CD", 0, 3),
+};
+
+interface Wanted {
+  readonly name: string;
+  readonly kind: keyof typeof ADDRESSES;
+}
+
+export interface HardwareFacts {
+  /** What this host offers. */
+  readonly own: NodeMachines;
+  /** What the other nodes offer. */
+  readonly others: readonly NodeMachines[];
+  /** Size of the variable store of the UEFI that it gets here. */
+  readonly uefiVariablesBytes?: number | undefined;
+  readonly newUuid: () => string;
+}
+
+/** The hardware with which the machine starts. Whatever it had and still needs stays as it is. */
+export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardware {
+  const { hardware: before, machineType, cpuModel } = guest.spec;
+  const uuid = before === undefined ? facts.newUuid() : before.uuid;
+  const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
+  const recordedType = before?.machineType === ANY_Q35 ? undefined : before?.machineType;
+  const hardware: GuestHardware = {
+    revision: before?.revision ?? 0,
+    machineType: machineType ?? recordedType ?? shared(facts, (node) => node.machineTypes) ?? ANY_Q35,
+    cpuModel: cpuModel ?? before?.cpuModel ?? shared(facts, (node) => bestFirst(node.cpuModels)) ?? "host",
+    ...(uuid === undefined ? {} : { uuid }),
+    generationId: before?.generationId ?? facts.newUuid(),
+    ...(uefiVariablesBytes === undefined ? {} : { uefiVariablesBytes }),
+    devices: placeDevices(guest, before?.devices ?? []),
+  };
+  return isDeepStrictEqual(hardware, before) ? hardware : { ...hardware, revision: hardware.revision + 1 };
+}
+
+/**
+ * The hardware of a machine that has run without a record. Those releases let QEMU fill the PCI slots in this order, and gave no UUID. Undefined
+ * for a machine that never ran.
+ */
+export function releasedHardware(guest: Guest): GuestHardware | undefined {
+  const { machine, volumes = [] } = guest.spec;
+  if (machine === undefined || (guest.status?.startTime === undefined && !hadDisks(guest))) return undefined;
+  const fresh = newVolumes(guest);
+  const names = [
+    "rng",
+    ...(machine.agent === "Enabled" ? ["agent"] : []),
+    ...volumes.filter(({ name }) => !fresh.has(name)).map(({ name }) => `volume/${name}`),
+    ...(machine.networks ?? []).map(({ name }) => `network/${name}`),
+  ];
+  const devices = ADDRESSES.PCI.flatMap((address, i) => (names[i] === undefined ? [] : { name: names[i], ...address }));
+  return { revision: 0, machineType: ANY_Q35, cpuModel: "host", devices };
+}
+
+function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+  const { networks = [], cdDrives = [], agent, cloudInit, operatingSystem } = guest.spec;
+  const disks = diskVolumes(guest).map(
+    ({ volume, bus = "VirtIO" }): Wanted => ({ name: `volume/${volume}`, kind: bus === "VirtIO" ? "PCI" : bus }),
+  );
+  const cds = cdDrives.map(({ name }): Wanted => ({ name: `cd/${name}`, kind: "CD" }));
+  const onControllers = place([...disks.filter(({ kind }) => kind !== "PCI"), ...cds], before);
+  const controllers = onControllers.flatMap(({ bus, slot }) => {
+    if (bus === "SATA") return `sata/${Math.floor(slot / SATA_PORTS)}`;
+    return bus === "SCSI" ? "scsi" : [];
+  });
+  const cards = [
+    ...["screen", "rng", "balloon", "watchdog"],
+    ...(agent === "Enabled" ? ["agent"] : []),
+    ...(operatingSystem === "Windows" ? ["usb"] : []),
+    ...networks.map(({ name }) => `network/${name}`),
+    ...new Set(controllers),
+    ...disks.filter(({ kind }) => kind === "PCI").map(({ name }) => name),
+    ...(cloudInit === undefined ? [] : ["seed"]),
+  ];
+  const wanted = cards.map((name): Wanted => ({ name, kind: "PCI" }));
+  return [...place(wanted, before), ...onControllers];
+}
+
+/** A new device goes behind the others while there is room: Linux numbers disks in the order of their addresses. */
+function place(wanted: readonly Wanted[], before: readonly GuestDevice[]): GuestDevice[] {
+  const placed = wanted.map(({ name, kind }) =>
+    before.find((device) => device.name === name && ADDRESSES[kind].some((address) => isAt(device, address))),
+  );
+  for (const [i, { name, kind }] of wanted.entries()) {
+    if (placed[i] !== undefined) continue;
+    const isTaken = (address: Address) => placed.some((device) => device !== undefined && isAt(device, address));
+    const all = ADDRESSES[kind];
+    const address = all[all.findLastIndex(isTaken) + 1] ?? all.find((each) => !isTaken(each));
+    if (address === undefined) throw invalid(`no address is left for ${name}; remove another device`);
+    placed[i] = { name, ...address };
+  }
+  return placed.filter((device) => device !== undefined);
+}
+
+function isAt(device: Address, { bus, slot }: Address): boolean {
+  return device.bus === bus && device.slot === slot;
+}
+
+function slots(bus: Address["bus"], first: number, last: number): Address[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => ({ bus, slot: first + i }));
+}
+
+/** The first of this host's choices that all nodes share, or else its own first. */
+function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => string[] | undefined): string | undefined {
+  const offers = others.map(of).filter((offer) => offer !== undefined && offer.length > 0);
+  const choices = of(own) ?? [];
+  return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
+}
+
+/** Only names with a version: what an alias means can differ between releases of QEMU. */
+function bestFirst(models: readonly string[] = []): string[] {
+  return CPU_FAMILIES.flatMap((family) =>
+    models
+      .filter((model) => model.replace(/-v\d+$/, "") === family && model !== family)
+      .sort((a, b) => b.localeCompare(a, "en", { numeric: true })),
+  );
+}

@@ -1,0 +1,119 @@
+import { randomUUID } from "node:crypto";
+import { lackingHardware, type NodeMachines } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { Disk, StartOptions } from "../driver.ts";
+import { guestId, imageFile } from "../names.ts";
+import { HostUnits } from "../units.ts";
+import { deviceNumber } from "../volumes.ts";
+import type { HostConfinement } from "./confinement.ts";
+import { makeDeviceNode } from "./device-nodes.ts";
+import type { GuestUser, GuestUsers } from "./guest-user.ts";
+import { planHardware } from "./hardware.ts";
+import { checkDefinition, qemuArguments, type Setup } from "./qemu-args.ts";
+import { makeRuntimeFolder } from "./runtime-folder.ts";
+import { type Machine, stateVolumes } from "./shape.ts";
+import { writeStarted } from "./started.ts";
+import type { MachineSupport } from "./support.ts";
+import { plug, requireBridge, tapsOf } from "./taps.ts";
+import type { Tpms } from "./tpm.ts";
+
+/** A machine's unit starts only while its file is here. So neither a person nor a tool that restarts units can start it past the start gate. */
+const PERMITS = "/run/quorate/starting";
+
+export interface LaunchParts {
+  readonly host: Host;
+  readonly support: MachineSupport;
+  readonly confinement: HostConfinement;
+  readonly users: GuestUsers;
+  readonly tpms: Tpms;
+  readonly otherNodes: () => readonly NodeMachines[];
+  readonly translationBufferMiB: number | undefined;
+}
+
+/** Prepares the host for a machine, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
+export async function launchMachine(guest: Machine, options: StartOptions, parts: LaunchParts): Promise<void> {
+  const { host, confinement, users, tpms } = parts;
+  const { emulator, setup } = await chooseSetup(guest, options, parts);
+  const args = qemuArguments(guest, setup);
+  const folder = await makeRuntimeFolder(host, guest);
+  const as = await chooseUser(guest, folder, setup, parts);
+  const root = as.user === undefined;
+  const tpm = setup.disks.find(({ volume }) => volume === stateVolumes(guest.spec).tpm);
+  const writes = [folder, ...setup.disks.filter((disk) => disk !== tpm).map(({ path }) => path)];
+  const reads = setup.media.seed === undefined ? [] : [setup.media.seed];
+  const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
+  await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
+  await plug(host, setup.taps, as.user ?? 0);
+  if (tpm !== undefined)
+    await tpms.start(
+      guest,
+      tpm.path,
+      as.prefix,
+      (await confinement.of({ writes: [folder, tpm.path], root })).properties,
+    );
+  await options.launch?.(setup.hardware);
+  options.signal?.throwIfAborted();
+  const permit = `${PERMITS}/${guestId(guest)}`;
+  await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
+  await new HostUnits(host)
+    .start({
+      ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: "qemu.log" },
+      // systemd uses the permit up, so it does not outlast an agent that dies here.
+      properties: [...properties, `ExecStartPre=+/bin/rm ${permit}`],
+      command: [...as.prefix, emulator, ...args],
+    })
+    .finally(() => host.removeFile(permit));
+  users.started(guest, as);
+}
+
+async function chooseSetup(
+  guest: Machine,
+  options: StartOptions,
+  { host, support, otherNodes, translationBufferMiB }: LaunchParts,
+): Promise<{ emulator: string; setup: Setup }> {
+  checkDefinition(guest);
+  const { offer, ioUring, vhostNet } = await support.require(guest.name, guest.spec);
+  const uefi = await support.uefi(guest.name, guest.spec);
+  const facts = { own: offer, others: otherNodes(), uefiVariablesBytes: uefi?.variablesBytes, newUuid: randomUUID };
+  const hardware = planHardware(guest, facts);
+  const lacking = lackingHardware(offer, hardware);
+  if (lacking !== undefined) throw new QuorateError("StartFailed", `guest "${guest.name}": this node ${lacking}`);
+  for (const file of kernelFiles(guest))
+    if (!(await host.folders.isThere(file)))
+      throw new QuorateError(
+        "ImageMissing",
+        `guest "${guest.name}": no ${file} on this node; put it there on every node`,
+      );
+  const taps = await Promise.all(tapsOf(guest).map(async (tap) => ({ ...tap, mtu: await requireBridge(host, tap) })));
+  const disks: Disk[] = [];
+  for (const disk of options.disks)
+    disks.push(disk.device ? { ...disk, path: await makeDeviceNode(host, guest.vmid, "b", disk.device) } : disk);
+  const { emulator, accelerator } = offer;
+  const backends = { hardware, disks, media: options.media ?? {}, taps, ioUring, vhostNet };
+  return { emulator, setup: { ...backends, accelerator, translationBufferMiB, uefi } };
+}
+
+async function chooseUser(guest: Machine, folder: string, setup: Setup, parts: LaunchParts): Promise<GuestUser> {
+  const { host, confinement, users } = parts;
+  const { disks, media, taps, uefi } = setup;
+  const ownNode = async (device: string) => {
+    const number = await deviceNumber(host, device);
+    if (number === undefined) throw new QuorateError("InvalidDevice", `${device} is no device`);
+    return makeDeviceNode(host, guest.vmid, "c", number);
+  };
+  return users.of(guest.vmid, {
+    folder,
+    disks: [...disks.map(({ path }) => path), ...(media.seed === undefined ? [] : [media.seed])],
+    reads: [...kernelFiles(guest), ...Object.values(media.cds ?? {}), ...(uefi === undefined ? [] : [uefi.code])],
+    devices: [
+      ...(setup.accelerator === "KVM" ? ["/dev/kvm"] : []),
+      ...(taps.length > 0 ? ["/dev/net/tun", ...(setup.vhostNet ? ["/dev/vhost-net"] : [])] : []),
+    ],
+    ownNode: (await confinement.hasView()) ? ownNode : undefined,
+  });
+}
+
+function kernelFiles({ spec: { kernel, initrd } }: Machine): string[] {
+  return [kernel, initrd].flatMap((name) => (name === undefined ? [] : imageFile(name)));
+}

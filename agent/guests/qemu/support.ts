@@ -1,0 +1,176 @@
+import { machine } from "node:os";
+import type { MachineAccelerator, NodeMachines } from "../../../crds/index.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { findUefi, type Uefi } from "./firmware.ts";
+import type { MachineSpec } from "./shape.ts";
+import { listBridges } from "./taps.ts";
+
+export interface SupportOptions {
+  readonly host: Host;
+  /** `Auto` (default) takes KVM where QEMU can use it. */
+  readonly accelerator?: "Auto" | MachineAccelerator;
+  readonly clock?: Clock;
+}
+
+/** The second is where Red Hat and its rebuilds have it. */
+const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
+const TIMEOUT_MS = 30_000;
+/** Asking QEMU starts a process. An update of its package is noticed after this long. */
+const EMULATOR_AGAIN_MS = 600_000;
+
+type Emulator = Required<Pick<NodeMachines, "emulator" | "version" | "accelerator" | "machineTypes" | "cpuModels">>;
+
+/** What a start needs to know of the host. */
+export interface Support {
+  readonly offer: NodeMachines & Emulator;
+  readonly ioUring: boolean;
+  readonly vhostNet: boolean;
+}
+
+/** Finds out what this host has for virtual machines. */
+export class MachineSupport {
+  readonly #options: SupportOptions;
+  readonly #clock: Clock;
+  #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
+  #offer: NodeMachines | undefined;
+
+  constructor(options: SupportOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+  }
+
+  /** As of the last `look`. */
+  get offer(): NodeMachines | undefined {
+    return this.#offer;
+  }
+
+  /** For `ClusterNode.status.machines`. */
+  async look(): Promise<NodeMachines> {
+    const { host } = this.#options;
+    const at = this.#clock.elapsedMs();
+    if (this.#emulator === undefined || at - this.#emulator.at > EMULATOR_AGAIN_MS) {
+      const found = await this.#findEmulator();
+      this.#emulator = found && { at, found };
+    }
+    const { ioUring: _, ...emulator } = this.#emulator?.found ?? { ioUring: false };
+    const uefi = (await findUefi(host)).map(({ secureBoot }) => (secureBoot ? "SecureBoot" : "UEFI"));
+    const offer = {
+      architecture: machine(),
+      ...emulator,
+      firmware: [...new Set(["BIOS", ...uefi])].sort(),
+      tpm: (await host.folders.isThere("/usr/bin/swtpm")) || (await host.folders.isThere("/usr/local/bin/swtpm")),
+      bridges: (await listBridges(host)).slice(0, 256),
+    };
+    this.#offer = offer;
+    return offer;
+  }
+
+  /** @throws QuorateError ToolMissing */
+  async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
+    const offer = await this.look();
+    if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
+    if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "swtpm for its TPM", "swtpm");
+    const { ioUring, ...emulator } = this.#emulator.found;
+    const vhostNet = emulator.accelerator === "KVM" && (await this.#canOpen("/dev/vhost-net"));
+    return { offer: { ...offer, ...emulator }, ioUring, vhostNet };
+  }
+
+  /** The UEFI that can read the machine's variables. Undefined for a machine with a BIOS. @throws QuorateError ToolMissing */
+  async uefi(guest: string, { firmware, secureBoot, hardware }: MachineSpec): Promise<Uefi | undefined> {
+    if (firmware !== "UEFI") return undefined;
+    const bytes = hardware?.uefiVariablesBytes;
+    const fitting = (await findUefi(this.#options.host)).filter(
+      (uefi) =>
+        uefi.secureBoot === (secureBoot === "Enabled") && uefi.variablesBytes === (bytes ?? uefi.variablesBytes),
+    );
+    // SMM protects the variables from the guest, which only Secure Boot needs.
+    const uefi = fitting.find(({ needsSmm, secureBoot }) => needsSmm === secureBoot) ?? fitting[0];
+    if (uefi !== undefined) return uefi;
+    const kind = secureBoot === "Enabled" ? "UEFI firmware with Secure Boot keys" : "UEFI firmware";
+    throw missing(guest, bytes === undefined ? kind : `${kind} for ${bytes} bytes of variables`, "ovmf or edk2-ovmf");
+  }
+
+  async #findEmulator(): Promise<(Emulator & { ioUring: boolean }) | undefined> {
+    const { accelerator = "Auto", host } = this.#options;
+    const mayKvm = machine() === "x86_64" && (await host.folders.isThere("/dev/kvm"));
+    const accelerators: MachineAccelerator[] =
+      accelerator !== "Auto" ? [accelerator] : mayKvm ? ["KVM", "TCG"] : ["TCG"];
+    for (const emulator of EMULATORS)
+      for (const each of accelerators) {
+        const found = await ask(host, emulator, each);
+        if (found !== undefined) return { ...found, ioUring: await hasIoUring(host, emulator) };
+      }
+    return undefined;
+  }
+
+  async #canOpen(device: string): Promise<boolean> {
+    if (!(await this.#options.host.folders.isThere(device))) return false;
+    const open = [`if=${device}`, "of=/dev/null", "count=0", "status=none"];
+    return (await this.#options.host.run("dd", open, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).exitCode === 0;
+  }
+}
+
+interface Named {
+  readonly name: string;
+  readonly "unavailable-features"?: string[];
+}
+
+/** Undefined if there is no such program, or it cannot use the accelerator. A timeout is thrown: it says nothing of the host. */
+async function ask(host: Host, emulator: string, accelerator: MachineAccelerator): Promise<Emulator | undefined> {
+  const queries = ["query-version", "query-machines", "query-cpu-definitions"];
+  const accel = accelerator === "KVM" ? "kvm" : "tcg,tb-size=1";
+  const answers = await withoutMachine(host, emulator, ["-accel", accel], queries);
+  if (answers?.length !== queries.length) return undefined;
+  const [{ qemu }, machines, cpus] = answers as [{ qemu: Record<string, number> }, Named[], Named[]];
+  const usable = cpus.filter((cpu) => cpu["unavailable-features"]?.length === 0);
+  return {
+    emulator,
+    version: `${qemu.major}.${qemu.minor}.${qemu.micro}`,
+    accelerator,
+    machineTypes: machines
+      .map(({ name }) => name)
+      .filter((name) => /^pc-q35-[a-z0-9.]+$/.test(name))
+      .sort((a, b) => b.localeCompare(a, "en", { numeric: true }))
+      .slice(0, 64),
+    cpuModels: usable
+      .map(({ name }) => name)
+      .sort()
+      .slice(0, 512),
+  };
+}
+
+/** A machine's user may be denied what root is allowed. */
+async function hasIoUring(host: Host, emulator: string): Promise<boolean> {
+  const disabled = String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
+  const file = "driver=file,node-name=probe,filename=/etc/passwd,read-only=on,locking=off,aio=io_uring";
+  return !disabled && (await withoutMachine(host, emulator, ["-blockdev", file], [])) !== undefined;
+}
+
+/** The answers of a QEMU that runs no machine. Undefined if it does not start. */
+async function withoutMachine(
+  host: Host,
+  emulator: string,
+  args: readonly string[],
+  queries: readonly string[],
+): Promise<unknown[] | undefined> {
+  const plain = ["-S", "-nodefaults", "-no-user-config", "-display", "none", "-machine", "none", "-qmp", "stdio"];
+  const input = ["qmp_capabilities", ...queries, "quit"].map((execute) => JSON.stringify({ execute, id: execute }));
+  try {
+    const { stdout } = await host.run(emulator, [...plain, ...args], {
+      timeoutMs: TIMEOUT_MS,
+      input: input.join("\n"),
+    });
+    const lines = stdout.split("\n").filter((line) => line.startsWith("{"));
+    const messages = lines.map((line) => JSON.parse(line) as { id?: string; return?: unknown });
+    return messages.flatMap(({ id = "", return: answer }) => (queries.includes(id) && answer ? [answer] : []));
+  } catch (error) {
+    if (error instanceof QuorateError && ["CommandNotFound", "CommandFailed"].includes(error.reason)) return undefined;
+    throw error;
+  }
+}
+
+function missing(guest: string, what: string, packages: string): QuorateError {
+  return new QuorateError("ToolMissing", `guest "${guest}" needs ${what}, which this node lacks; install ${packages}`);
+}

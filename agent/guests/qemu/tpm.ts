@@ -1,0 +1,63 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { GuestFault, GuestKey } from "../driver.ts";
+import { guestId, invalid, runtimeFolder } from "../names.ts";
+import { HostUnits } from "../units.ts";
+import { pollUntil } from "./answer-within.ts";
+import { lastWords } from "./runtime-folder.ts";
+
+/** In the folder of the machine. */
+export const TPM_SOCKET = "tpm.sock";
+const WITHIN_MS = 15_000;
+
+/** The TPMs of machines: swtpm in a unit of its own, as confined as the machine. */
+export class Tpms {
+  readonly #host: Host;
+  readonly #units: HostUnits;
+  readonly #clock: Clock;
+
+  constructor(host: Host, clock: Clock) {
+    this.#host = host;
+    this.#units = new HostUnits(host);
+    this.#clock = clock;
+  }
+
+  /** Resolves when QEMU can connect. It ends by itself with that connection. @param state the file or device that holds its state */
+  async start(key: GuestKey, state: string, prefix: readonly string[], properties: readonly string[]): Promise<void> {
+    if (state.includes(",")) throw invalid(`swtpm cannot open ${state}; use a storage without a comma in its path`);
+    const folder = runtimeFolder(key);
+    const options = ["--tpmstate", `backend-uri=file://${state}`, "--ctrl", `type=unixio,path=${TPM_SOCKET}`];
+    await this.#units.start({
+      ...{ name: unitOf(key), description: `TPM of Quorate guest ${guestId(key)}`, folder, log: "tpm.log", properties },
+      command: [...prefix, "swtpm", "socket", "--tpm2", "--terminate", ...options],
+    });
+    const listens = async () => (await this.#host.folders.list(folder)).includes(TPM_SOCKET);
+    await pollUntil(this.#clock, async () => (await listens()) || (await this.#hasEnded(key)), WITHIN_MS);
+    if (await listens()) return;
+    const said = await lastWords(this.#host, key, "tpm.log");
+    throw new QuorateError("StartFailed", `guest "${key.name}": its TPM (swtpm) does not start: ${said}`);
+  }
+
+  /** Resolves when it has its volume open no more. */
+  async stop(key: GuestKey): Promise<void> {
+    if (await this.#hasEnded(key)) return;
+    await this.#units.kill(unitOf(key), "SIGKILL");
+    if (await pollUntil(this.#clock, () => this.#hasEnded(key), WITHIN_MS)) return;
+    throw new QuorateError("StopFailed", `the TPM of guest "${key.name}" does not end; it may wait for a disk`);
+  }
+
+  async fault(key: GuestKey): Promise<GuestFault | undefined> {
+    if (!(await this.#hasEnded(key))) return undefined;
+    return { reason: "TPMLost", message: `its TPM (${unitOf(key)}) has ended; restart the guest` };
+  }
+
+  async #hasEnded(key: GuestKey): Promise<boolean> {
+    const { active } = await this.#units.status(unitOf(key));
+    return active === "inactive" || active === "failed";
+  }
+}
+
+function unitOf(key: GuestKey): string {
+  return `quorate-tpm-${guestId(key)}.service`;
+}
