@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFECTS } from "./defects.ts";
 import { type Op, parseScenario } from "./scenario.ts";
-import { simulate } from "./world.ts";
+import { simulate } from "./testing/thread.ts";
 
 interface Shown {
   readonly steps: readonly (readonly [at: number, ...ops: readonly Op[]])[];

@@ -4,17 +4,16 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { LONG } from "../lib/testing/long.ts";
 import type { SimEvent } from "./recorder.ts";
 import { type Check, readScenario } from "./scenario.ts";
-import { World } from "./world.ts";
+import { simulateWithBound } from "./testing/thread.ts";
 
 /** By which corosync's answer in the last words may be old: the bound that is shown comes without it. */
 const ANSWER_AGE_MS = 500;
 
-/** Larger clusters and whole hours take minutes: `make test-long` plays them. */
-const isLong = process.env.QUORATE_LONG === "1";
-const MOST_NODES = isLong ? Number.POSITIVE_INFINITY : 9;
-const MOST_SECONDS = isLong ? Number.POSITIVE_INFINITY : 1800;
+/** What a scenario costs grows with its nodes and its seconds. `make test-long` runs the large and long ones. */
+const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 1500;
 
 const folder = fileURLToPath(new URL("./scenarios", import.meta.url));
 
@@ -22,10 +21,9 @@ for (const file of readdirSync(folder)
   .filter((name) => name.endsWith(".json"))
   .sort()) {
   const scenario = readScenario(join(folder, file));
-  if (Object.keys(scenario.nodes).length > MOST_NODES || scenario.endTime > MOST_SECONDS) continue;
+  if (Object.keys(scenario.nodes).length * scenario.endTime > MOST_NODE_SECONDS) continue;
   test(`${scenario.name}: ${scenario.description}`, async () => {
-    const world = await World.make(scenario);
-    const events = await world.run();
+    const { events, recoveryBound } = await simulateWithBound(scenario);
     if (!scenario.checks.some((check) => check.match.class === "violation")) {
       assert.deepEqual(
         events.filter((event) => event.class === "violation"),
@@ -33,7 +31,7 @@ for (const file of readdirSync(folder)
         "what must not happen did",
       );
     }
-    for (const check of scenario.checks) verify(check, events, (world.recoveryBound + ANSWER_AGE_MS) / 1000);
+    for (const check of scenario.checks) verify(check, events, (recoveryBound + ANSWER_AGE_MS) / 1000);
     for (const [id, final] of Object.entries(scenario.final.services)) {
       const ended = events.find((event) => event.class === "final" && event.subject === id);
       for (const key of ["node", "running_on", "state"] as const)

@@ -8,14 +8,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { LONG } from "../lib/testing/long.ts";
 import { DEFECTS } from "./defects.ts";
 import { scenarioOf } from "./random-world.ts";
 import { parseScenario, readScenario } from "./scenario.ts";
-import { search, worldOf } from "./search.ts";
-import { simulate } from "./world.ts";
+import { worldOf } from "./search.ts";
+import { search, simulate } from "./testing/thread.ts";
 
-/** `make search` plays a hundred thousand. */
-const FAULTS = 500;
+/** `make search` goes on for 20 minutes, with a new seed. */
+const FAULTS = LONG ? 2000 : 100;
 const SEED = 20260101;
 
 test(`what must hold does in ${FAULTS} random faults`, async () => {
@@ -25,7 +26,7 @@ test(`what must hold does in ${FAULTS} random faults`, async () => {
 });
 
 /** Each of `DEFECTS` has its own history in defects.test.ts; these are found by chance, and made small. The first world of the seed has them. */
-const FOUND_AT_ONCE = { "fence-lost-agent": 28, "fence-on-api-outage": 8 };
+const FOUND_AT_ONCE = { "fence-on-api-outage": 8, ...(LONG && { "fence-lost-agent": 28 }) };
 
 for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {
   test(`a planted defect is found: ${DEFECTS[defect]?.summary}`, async () => {
@@ -62,20 +63,22 @@ test("the command says what it found, writes it down and exits accordingly", () 
       timeout: 300_000,
     });
   try {
-    const clean = quorate("search", "--faults", "10", "--seed", "7", "--out", out);
+    const clean = quorate("search", "--faults", "1", "--seed", "7", "--out", out);
     assert.equal(clean.status, 0, clean.stderr);
     assert.match(clean.stdout, /^search: \d+ faults in \d+ worlds of seed 7 in .* faults\/s: no violation$/m);
     assert.deepEqual(readdirSync(out), []);
 
-    const broken = quorate("search", "--seed", "8", "--break", "fence-on-api-outage", "--out", out);
-    assert.equal(broken.status, 1, broken.stderr);
-    assert.match(broken.stdout, /fence\.without-cause in world \d+$/m);
-    const [file = ""] = readdirSync(out);
-    assert.ok(readScenario(join(out, file)).batches.length > 0);
-    const again = quorate("simulate", join(out, file));
-    assert.equal(again.status, 3, again.stderr);
-    assert.match(again.stdout, /"kind":"fence\.without-cause"/);
-    assert.match(readFileSync(join(out, file), "utf8"), /"defect": "fence-on-api-outage"/);
+    if (LONG) {
+      const broken = quorate("search", "--seed", "8", "--break", "fence-on-api-outage", "--out", out);
+      assert.equal(broken.status, 1, broken.stderr);
+      assert.match(broken.stdout, /fence\.without-cause in world \d+$/m);
+      const [file = ""] = readdirSync(out);
+      assert.ok(readScenario(join(out, file)).batches.length > 0);
+      const again = quorate("simulate", join(out, file));
+      assert.equal(again.status, 3, again.stderr);
+      assert.match(again.stdout, /"kind":"fence\.without-cause"/);
+      assert.match(readFileSync(join(out, file), "utf8"), /"defect": "fence-on-api-outage"/);
+    }
 
     for (const wrong of [["--faults", "0"], ["--break", "nothing-known"], ["--colour"], ["more"]])
       assert.equal(quorate("search", ...wrong).status, 64, wrong.join(" "));
