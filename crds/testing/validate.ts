@@ -41,8 +41,8 @@ export function withDefaults<T extends object>(kind: string, object: T): T {
 
 /** Fills in the defaults of `object` and returns its problems. */
 function check(kind: string, object: unknown): Problem[] {
-  validators ??= compileAll();
-  const validator = validators.get(kind);
+  validators ??= allValidators();
+  const validator = validators.get(kind)?.();
   if (validator === undefined) {
     throw new QuorateError(
       { class: "user", reason: "UnknownKind" },
@@ -53,14 +53,20 @@ function check(kind: string, object: unknown): Problem[] {
   return (validator.errors ?? []).map(problem);
 }
 
-let validators: Map<string, ValidateFunction> | undefined;
+let validators: Map<string, () => ValidateFunction> | undefined;
 
-function compileAll(): Map<string, ValidateFunction> {
-  const ajv = new Ajv({ strict: true, allErrors: true, useDefaults: true, verbose: true });
+/** Each is compiled at its first use; ajv keeps it for its schema. */
+function allValidators(): Map<string, () => ValidateFunction> {
+  const ajv = new Ajv({ strict: true, allErrors: true, useDefaults: true, verbose: true, code: { optimize: false } });
   ajvFormats.default(ajv, ["date-time", "int32", "int64"]);
   ajv.addVocabulary(["x-kubernetes-list-type", "x-kubernetes-map-type", "x-kubernetes-list-map-keys"]);
   ajv.addKeyword({ keyword: "x-kubernetes-validations", schemaType: "array", validate: checkRules, errors: true });
-  return new Map(crdManifests().map((manifest) => [manifest.spec.names.kind, ajv.compile(closed(schemaOf(manifest)))]));
+  return new Map(
+    crdManifests().map((manifest) => {
+      const schema = closed(schemaOf(manifest));
+      return [manifest.spec.names.kind, () => ajv.compile(schema)];
+    }),
+  );
 }
 
 /** The API server drops fields that it does not know, or refuses them on request; here they are always wrong. */

@@ -3,6 +3,7 @@
  * as far as the API shows it (Leases, results). Nothing else imports it.
  */
 import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
 import { controllersClient } from "../../../charts/quorate/testing.ts";
 import {
   ADOPTED,
@@ -36,6 +37,7 @@ import {
 } from "../../../kube/index.ts";
 import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
 import { ManualClock } from "../../../kube/testing/index.ts";
+import { systemClock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { processLog } from "../../../lib/log.ts";
 import { MemoryApi } from "../../../simulator/api/memory-api.ts";
@@ -184,6 +186,8 @@ export class CrmWorld {
       controller: "quorate.dev/ha",
       instance: "test",
       log: processLog("test"),
+      // A world that nobody stops must not keep its process alive.
+      clock: { ...systemClock, sleep: (ms, signal) => delay(ms, undefined, { ref: false, ...(signal && { signal }) }) },
     });
     this.crm = this.newLeader();
   }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { get } from "node:https";
 import { join } from "node:path";
 import { execa } from "execa";
 import { systemClock } from "../../../lib/clock.ts";
@@ -179,7 +180,7 @@ export class LocalControlPlane implements ControlPlane {
     this.startServer("kube-controller-manager");
     this.startServer("kube-scheduler");
     // Without it the first pods would be refused.
-    await this.#until(["get", "serviceaccount", "default", "--namespace=default"]);
+    await this.#until("/api/v1/namespaces/default/serviceaccounts/default");
   }
 
   /**
@@ -188,31 +189,39 @@ export class LocalControlPlane implements ControlPlane {
    * @throws QuorateError `environment` with the end of the log when a server ends meanwhile or it takes 90 s.
    */
   async ready(): Promise<void> {
-    await this.#until(["get", "--raw=/readyz"]);
-    await this.#until(["get", "namespace", "default"]);
+    await this.#until("/readyz");
+    await this.#until("/api/v1/namespaces/default");
   }
 
-  async #until(probe: readonly string[]): Promise<void> {
+  async #until(path: string): Promise<void> {
     const started = systemClock.elapsedMs();
-    while (!(await this.#answers(probe))) {
+    while (!(await this.#answers(path))) {
       this.#requireRunning();
       if (systemClock.elapsedMs() - started > READY_TIMEOUT_MS) {
-        throw this.#notReady(
-          "kube-apiserver",
-          `does not answer "kubectl ${probe.join(" ")}" within ${READY_TIMEOUT_MS / 1000} s`,
-        );
+        throw this.#notReady("kube-apiserver", `does not answer "GET ${path}" within ${READY_TIMEOUT_MS / 1000} s`);
       }
-      await systemClock.sleep(50);
+      await systemClock.sleep(100);
     }
   }
 
-  async #answers(probe: readonly string[]): Promise<boolean> {
-    try {
-      await this.kubectl(["--request-timeout=5s", ...probe], { timeoutMs: 10_000 });
-      return true;
-    } catch {
-      return false;
+  /** A kubectl for each look costs more than the start of the API server, so it is used only to get into another network namespace. */
+  async #answers(path: string): Promise<boolean> {
+    if (this.#record.network.commandPrefix.length > 0) {
+      await systemClock.sleep(200);
+      const asked = this.kubectl(["--request-timeout=5s", "get", `--raw=${path}`], { timeoutMs: 10_000 });
+      return asked.then(
+        () => true,
+        () => false,
+      );
     }
+    const files = layout(this.folder);
+    const identity = { cert: readFileSync(files.certificate("admin")), key: readFileSync(files.key("admin")) };
+    const options = { ...identity, ca: this.authority, agent: false, signal: AbortSignal.timeout(5_000) };
+    return new Promise((resolve) => {
+      get(`${this.url}${path}`, options, (response) => resolve(response.resume().statusCode === 200)).on("error", () =>
+        resolve(false),
+      );
+    });
   }
 
   #requireRunning(): void {
