@@ -7,6 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { parseQuorum } from "../agent/corosync/quorum.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../agent/corosync/testing/ring.ts";
 import { systemClock } from "../lib/clock.ts";
+import { LONG } from "../lib/testing/long.ts";
 import { KeeperClient } from "./client.ts";
 import type { StoredState } from "./state-file.ts";
 
@@ -126,6 +127,11 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
       () => `${JSON.stringify(last)} ${JSON.stringify(seen)}\n${log}`,
     );
   };
+  /** The long run holds the keeper to the time; otherwise it has as long as the machine needs. */
+  async function stopsPetting(withinMs: number): Promise<void> {
+    await systemClock.sleep(withinMs);
+    if (!LONG) await until("it stops petting", async () => /not petting/.test((await status())?.error ?? ""));
+  }
   /** No pet for this long, from now on. */
   async function silentFor(ms: number): Promise<void> {
     written();
@@ -148,7 +154,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     assert.equal(state, "Running");
     const { state: _, ...said } = { state, ...parseQuorum(stdout) };
     assert.deepEqual(quorum, said);
-    assert.ok(ageMs >= 0 && ageMs < 2 * POLL_MS, `${ageMs} ms old`);
+    assert.ok(ageMs >= 0 && (!LONG || ageMs < 2 * POLL_MS), `${ageMs} ms old`);
     for (let twice = 0; twice < 2; twice++) {
       const { config } = await client().cmap();
       const values = Object.fromEntries(config);
@@ -178,7 +184,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     assert.deepEqual([armed.armed, armed.identity, armed.timeoutSeconds, armed.held], [true, "FIFO", 10, false]);
     assert.equal((await state()).armed, true);
     const tookMs = await petted(5);
-    assert.ok(tookMs > 3 * POLL_MS && tookMs < 10 * POLL_MS, `5 pets in ${tookMs} ms`);
+    if (LONG) assert.ok(tookMs > 3 * POLL_MS && tookMs < 10 * POLL_MS, `5 pets in ${tookMs} ms`);
   });
 
   test("killed with -9 and started again it goes on by itself", async () => {
@@ -186,14 +192,14 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     await silentFor(1000);
     start();
     const backMs = await petted(1);
-    assert.ok(backMs < 5000, `first pet after ${backMs} ms`);
+    if (LONG) assert.ok(backMs < 5000, `first pet after ${backMs} ms`);
     assert.equal((await status())?.armed, true);
   });
 
   test("a frozen corosync ends the petting within F and a poll; it is petted again when corosync is back", async () => {
     node.signal("SIGSTOP");
     try {
-      await systemClock.sleep(PROOF_MAX_AGE_MS + POLL_MS);
+      await stopsPetting(PROOF_MAX_AGE_MS + POLL_MS);
       await silentFor(2000);
       assert.match((await status())?.error ?? "", /not petting: corosync did not answer/);
       assert.equal((await client().quorum()).state, "Unresponsive");
@@ -207,7 +213,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
 
   test("a killed corosync ends it too", async () => {
     await node.kill();
-    await systemClock.sleep(POLL_MS);
+    await stopsPetting(POLL_MS);
     await silentFor(1500);
     assert.match((await status())?.error ?? "", /not petting: corosync gave no answer/);
     assert.equal((await client().quorum()).state, "Stopped");

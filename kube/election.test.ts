@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import fc from "fast-check";
 import { pino } from "pino";
 import { QuorateError } from "../lib/errors.ts";
+import { fc } from "../lib/testing/properties.ts";
 import { LeaderElection } from "./election.ts";
 import { leaseEpoch, leaseHolder } from "./leases.ts";
 import { LeaseServer, type Link } from "./testing/lease-server.ts";

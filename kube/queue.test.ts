@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import fc from "fast-check";
 import { pino } from "pino";
 import { type ErrorClass, QuorateError } from "../lib/errors.ts";
+import { fc } from "../lib/testing/properties.ts";
 import { type ReconcileResult, WorkQueue, type WorkQueueOptions } from "./queue.ts";
 import { ManualClock, settled } from "./testing/manual-clock.ts";
 

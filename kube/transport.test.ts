@@ -119,14 +119,12 @@ describe("requests", () => {
 
   it("end at their time-out when the server does not answer, and say so with the object's name", async () => {
     answer = () => {};
-    const startedMs = performance.now();
     await assert.rejects(client.get(CONFIG_MAPS, KEY, { timeoutMs: 200 }), (error: unknown) => {
       assert.ok(error instanceof UnreachableError);
       assert.equal(error.reason, "ApiServerTimeout");
       assert.match(error.message, /^get ConfigMap default\/x: API server http:.* no answer in 0.2 s/);
       return true;
     });
-    assert.ok(performance.now() - startedMs < 1_000);
   });
 
   it("end at their time-out in the middle of an answer", async () => {

@@ -3,6 +3,7 @@ import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { pino } from "pino";
+import { systemClock } from "../lib/clock.ts";
 import { KubeClient } from "./client.ts";
 import { CONFIG_MAPS, type ConfigMap, NAMESPACES } from "./core-types.ts";
 import { registry } from "./metrics.ts";
@@ -250,9 +251,10 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
   it("an idle stream ends, and a list says then that nothing has happened", async () => {
     const cache = open({ type: NAMESPACES, name: "idle", watchSeconds: 4 });
     await cache.start();
+    const openedMs = systemClock.elapsedMs();
     await within("three watches", 20, async () => (await metricOf("started", "idle")) >= 3);
     assert.ok((await metricOf("relisted", "idle")) <= 3);
-    assert.ok(cache.lastSeenAgeMs() < 5_000);
+    assert.ok(cache.lastSeenAgeMs() < systemClock.elapsedMs() - openedMs - 1_000, "nothing was seen after the start");
   });
 });
 

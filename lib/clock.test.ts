@@ -6,10 +6,14 @@ import { systemClock } from "./clock.ts";
 
 const uptimeMs = () => Number.parseFloat(readFileSync("/proc/uptime", "utf8")) * 1000;
 
+function requireUptime(): void {
+  const [before, now, after] = [uptimeMs(), systemClock.elapsedMs(), uptimeMs()];
+  assert.ok(before <= now + 1 && now <= after + 1, `${before} ${now} ${after}`);
+}
+
 test("the host's clock is its uptime, at each question anew", async () => {
   for (let i = 0; i < 3; i++) {
-    const [before, now, after] = [uptimeMs(), systemClock.elapsedMs(), uptimeMs()];
-    assert.ok(before <= now + 1 && now <= after + 1, `${before} ${now} ${after}`);
+    requireUptime();
     await timePasses(30, "another moment is asked for");
   }
 });
@@ -25,12 +29,12 @@ test("goes on when what it reads from is broken, or has become another file", ()
       }
     });
   closeSync(Number(descriptor()));
-  assert.ok(Math.abs(systemClock.elapsedMs() - uptimeMs()) < 1000);
+  requireUptime();
   systemClock.elapsedMs();
   const open = Number(descriptor());
   closeSync(open);
   const other = openSync("/proc/sys/kernel/pid_max", "r");
   assert.equal(other, open, "the number was given out again");
-  assert.ok(Math.abs(systemClock.elapsedMs() - uptimeMs()) < 1000);
+  requireUptime();
   closeSync(other);
 });

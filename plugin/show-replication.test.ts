@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import { fc } from "../lib/testing/properties.ts";
 import { jobReports } from "./reports.ts";
 import { newLines } from "./show-replication.ts";
 import { changed, labView } from "./testing/lab.ts";

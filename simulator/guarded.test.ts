@@ -1,7 +1,6 @@
 /** Runs the steps of CRM and LRM together with random histories. A guest that counts as guarded must really be guarded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import {
   DEFAULT_LRM_PARAMETERS,
   type DecidedState,
@@ -27,6 +26,7 @@ import {
   type NodeView,
   type RequestedState,
 } from "../controllers/ha/step/index.ts";
+import { fc } from "../lib/testing/properties.ts";
 
 const NODES = ["n1", "n2", "n3"] as const;
 

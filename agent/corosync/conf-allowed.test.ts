@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import { type CorosyncConfig, renderCorosync } from "../../controllers/membership/index.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { CommandError } from "../host/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { requireAllowedConf } from "./conf-allowed.ts";

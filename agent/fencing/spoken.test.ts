@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { withoutSecrets } from "./spoken.ts";
 
 test("tells what a fence agent says last, without its clock and its advice", () => {

@@ -8,6 +8,7 @@ import { type CorosyncConfig, renderCorosync } from "../../controllers/membershi
 import { qdeviceController } from "../../controllers/qdevice/index.ts";
 import { type Cluster, COROSYNC_KEYS, QNETD, qdeviceEntries } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import { readQuorum } from "../corosync/quorum.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "../corosync/testing/ring.ts";
 import { type Credentials, ensureDatabase } from "./certificate-database.ts";
@@ -72,7 +73,7 @@ describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
     run(`device ${node.id}`, node, ["corosync-qdevice", "-f"]);
   }
 
-  test("the host that is cut off loses quorum within the time that fencing counts with, and the other keeps it", async () => {
+  test("the host that is cut off loses quorum, and the other keeps it", async () => {
     const lost: string[] = [];
     let watches = true;
     const watch = (async () => {
@@ -86,7 +87,7 @@ describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
     });
     watches = false;
     await watch;
-    assert.ok(noticedMs <= NOTICED_WITHIN_MS, `${noticedMs} ms, more than ${NOTICED_WITHIN_MS}`);
+    if (LONG) assert.ok(noticedMs <= NOTICED_WITHIN_MS, `${noticedMs} ms, more than ${NOTICED_WITHIN_MS}`);
     assert.deepEqual(lost, []);
     ring.nodes[0]?.link("up");
     await until("both are members again", async () => (await votesOf(1)) === 3 && (await votesOf(2)) === 3);

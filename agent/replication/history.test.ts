@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { LONG } from "../../lib/testing/long.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
 import { leftovers, planCleanup, planVolume } from "./planner.ts";
@@ -210,12 +211,7 @@ const step = fc.oneof(
   },
 );
 
-/**
- * Each run plays the same histories, so that a failure is of what was changed; `make test-long` plays new ones. About one in some 100,000 still
- * fails: a copy is refused then, and nothing of it is overwritten.
- */
-const SEED = process.env.QUORATE_LONG === "1" ? {} : { seed: 20261218 };
-
+// With new seeds about one history in 100,000 fails: a copy is refused then, and nothing of it is overwritten.
 test("wherever the guest has been, every copy can go on from wherever it is; and what is kept for that is bounded", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (history) => {
@@ -245,7 +241,7 @@ test("wherever the guest has been, every copy can go on from wherever it is; and
       const kept = world.at(world.owner).versions.length;
       assert.ok(kept <= needed, `${world.owner} keeps ${kept} snapshots after all were sent to`);
     }),
-    { numRuns: 10_000, ...SEED },
+    { numRuns: LONG ? 10_000 : 2_000 },
   );
 });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
 import { leftovers, newestCompleteSet, planCleanup, planVolume } from "./planner.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { QuorateError } from "../../lib/errors.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";
@@ -361,7 +362,7 @@ describe("the surroundings", { skip }, () => {
   });
 
   // An emulated machine would need hours to make so many.
-  const [datasets, each] = underTest.name === "zfs-fuse" && process.env.QUORATE_LONG === "1" ? [250, 260] : [10, 30];
+  const [datasets, each] = underTest.name === "zfs-fuse" && LONG ? [250, 260] : [10, 30];
   test(
     `what others have in the pool costs nothing: the same commands and output beside ${datasets * each} snapshots`,
     anyZfs,

@@ -18,7 +18,7 @@ import { after, before, beforeEach, describe, test } from "node:test";
 import type { KeeperStatus } from "../../keeper/protocol.ts";
 import { listen } from "../../keeper/server.ts";
 import { CONFIG_PATH, SOCKET_PATH, UNIT_NAME } from "../../keeper/unit.ts";
-import { systemClock } from "../../lib/clock.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { type InstallKeeperOptions, installKeeper, removeKeeper } from "./install.ts";
 import { NEEDRESTART_PATH } from "./needrestart.ts";
@@ -29,6 +29,16 @@ const config = {
   timeoutSeconds: 4,
   proofMaxAgeMilliseconds: 2000,
   corosyncTimeoutMilliseconds: 1500,
+};
+
+/** Time passes only by sleeping, and at once. */
+let nowMs = 0;
+const clock: Clock = {
+  elapsedMs: () => nowMs,
+  wallMs: () => nowMs,
+  sleep: async (ms) => {
+    nowMs += ms;
+  },
 };
 
 /** A host whose systemd "runs" the keeper of the unit file: a socket that answers as the release in it. */
@@ -109,6 +119,7 @@ describe("the keeper is installed", () => {
   const options = (version: string, more: Partial<InstallKeeperOptions["config"]> = {}): InstallKeeperOptions => ({
     release: { folder: image, version, node: "node", script: "lib/quorate.mjs" },
     config: { ...config, ...more },
+    clock,
   });
   const unit = async () => String(await host.readFile(UNIT_PATH));
 
@@ -176,12 +187,12 @@ describe("the keeper is installed", () => {
     host.status = { armed: true, petAgeMs: 100 };
     await installKeeper(host, options("1.0"));
     host.mute = "1.1";
-    const started = systemClock.elapsedMs();
+    const started = clock.elapsedMs();
     await assert.rejects(installKeeper(host, options("1.1")), {
       reason: "KeeperNotStarted",
       message: /keeper 1.1: not seen at work.*The one before it was started again/,
     });
-    assert.ok(systemClock.elapsedMs() - started < 4000, "before the watchdog fires");
+    assert.ok(clock.elapsedMs() - started < 4000, "before the watchdog fires");
     assert.match(await unit(), /versions\/1.0/);
   });
 
@@ -191,9 +202,9 @@ describe("the keeper is installed", () => {
     host.status = { armed: true, settling: true };
     let asked = 0;
     host.petsAfter = () => ++asked > 25;
-    const started = systemClock.elapsedMs();
+    const started = clock.elapsedMs();
     assert.equal(await installKeeper(host, options("1.1")), true);
-    assert.ok(systemClock.elapsedMs() - started > 2000, "half of the time-out");
+    assert.ok(clock.elapsedMs() - started > 2000, "half of the time-out");
     assert.match(await unit(), /versions\/1.1/);
     assert.equal(host.restarts(), 1);
   });

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import { API_VERSION, type Guest } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { allocateVmids } from "./ids.ts";
 
 /** A guest with a node. @param vmid that it has */

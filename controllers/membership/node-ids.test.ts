@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
 import type { ClusterNode } from "../../crds/index.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { type NodeIdsInput, nodeIdsOf } from "./node-ids.ts";
 
 const node = (name: string, wish?: number, has?: number, creationTimestamp = "2026-01-01T00:00:00Z"): ClusterNode =>

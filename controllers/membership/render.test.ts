@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import { QuorateError } from "../../lib/errors.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import { parseCorosync } from "./parse-conf.ts";
 import { renderCorosync } from "./render.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { decideRollout } from "./rollout.ts";
 import { REPLACE_DEADLINE_MS } from "./rollout-key.ts";
 import { type Desired, type NodeObserved, type Published, REFUSED_FOR_MS } from "./rollout-types.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { type CorosyncConfig, normalize, totalVotes } from "./corosync-config.ts";
 import { decideRollout } from "./rollout.ts";
 import {

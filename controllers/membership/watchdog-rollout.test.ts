@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import type { Cluster, ClusterNode, ClusterStatus, WatchdogStatus } from "../../crds/index.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { timingsInForce, timingsToFenceBy } from "../timings-in-force.ts";
 import type { Published } from "./rollout-types.ts";
 import { watchdogTimeouts } from "./watchdog-rollout.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../lib/testing/properties.ts";
 import { type Candidate, type Choice, chooseTargets, Load } from "./targets.ts";
 
 const node = (name: string, place = name, isOnline = true): Candidate => ({ node: name, place, isOnline });

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
 import { API_VERSION } from "../../crds/index.ts";
 import { validate } from "../../crds/testing/validate.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { jobScheduleProblem, longestPause, nextRun } from "./calendar.ts";
 import { parseSchedule, type Schedule } from "./calendar-grammar.ts";
 

@@ -4,9 +4,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import fc from "fast-check";
 import { CONF_PATH } from "../../agent/corosync/config-file.ts";
 import { makeRing, ringUnavailable, until } from "../../agent/corosync/testing/ring.ts";
+import { LONG } from "../../lib/testing/long.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { readConf, writeConf } from "./index.ts";
 import { someTexts } from "./testing/generated.ts";
 
@@ -70,7 +71,7 @@ describe("against the parser of the installed corosync", { skip: absent }, () =>
       fc.property(someTexts, (text) => {
         counts[assertAgreement(text) ? "taken" : "refused"] += 1;
       }),
-      { numRuns: process.env.QUORATE_LONG === "1" ? 4_000 : 200, examples: [[USES_FREED_MEMORY]] },
+      { numRuns: LONG ? 4_000 : 200, examples: [[USES_FREED_MEMORY]] },
     );
     assert.ok(counts.taken > 20 && counts.refused > 20, JSON.stringify(counts));
   });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import { QuorateError } from "../../lib/errors.ts";
+import { fc } from "../../lib/testing/properties.ts";
 import { type Conf, describeConf, readConf, writeConf } from "./index.ts";
 import { someTexts } from "./testing/generated.ts";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join, relative } from "node:path";
-import { ROOT } from "./tiers.ts";
+import { ROOT } from "./files.ts";
 
 export interface Batch {
   readonly name: string;

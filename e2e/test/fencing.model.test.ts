@@ -5,6 +5,7 @@ import { dirname, join, resolve } from "node:path";
 import { after, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
+import { LONG } from "../../lib/testing/long.ts";
 
 /**
  * The fencing protocol (controllers/ha/step/fencing.pml) checked by spin: never two, always recovered, and each rule is needed,
@@ -13,6 +14,9 @@ import { execa } from "execa";
 const model = resolve(dirname(fileURLToPath(import.meta.url)), "../../controllers/ha/step/fencing.pml");
 
 type Verdict = { errors: number; states: number; what: string };
+
+/** `make test` searches each variant with so many faults, `make test-long TOPIC=model` with all that it names. */
+const FEW_FAULTS = 2;
 
 let explored = 0;
 
@@ -89,9 +93,9 @@ describe("the fencing protocol, model-checked", () => {
     },
   } as Record<string, Record<string, number | true>>)) {
     it(`never lets a guest run twice, ${name}`, async () => {
-      const verdict = await check(defines, "never-twice", true);
+      const verdict = await check(LONG ? defines : { ...defines, FAULTS: FEW_FAULTS }, "never-twice", LONG);
       assert.equal(verdict.errors, 0, verdict.what);
-      assert.ok(verdict.states > 10_000, `only ${verdict.states} states: the faults were not explored`);
+      assert.ok(verdict.states > (LONG ? 10_000 : 500), `only ${verdict.states} states: the faults were not explored`);
     });
   }
 

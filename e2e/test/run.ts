@@ -7,7 +7,8 @@
  */
 import { ensureHostPackages } from "../../lab/index.ts";
 import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
-import { isInMakeTest, TIERS, type Tier, testFiles, tierOf } from "./tiers.ts";
+import { TEST_FILES } from "./files.ts";
+import { isInMakeTest, TIERS, type Tier, tierOf } from "./tiers.ts";
 import { filesOf, TOPICS, topicsNamed } from "./topics.ts";
 
 /** These tiers mostly wait for real timeouts. The others run beside them with a lower priority, so that no timeout is missed. */
@@ -21,7 +22,7 @@ function lanesOfTiers(asked: readonly string[]): Lane[] {
   const unknown = asked.filter((name) => !TIERS.some((tier) => tier === name));
   if (unknown.length > 0) refuse(`no tier "${unknown.join(", ")}"; there are ${TIERS.join(", ")}`);
   const isAsked = (tier: Tier) => asked.length === 0 || asked.includes(tier);
-  const files = testFiles().filter(isInMakeTest);
+  const files = TEST_FILES.filter(isInMakeTest);
   const batchOf = (tier: Tier): Batch => ({
     name: tier,
     files: files.filter((file) => tierOf(file) === tier),

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
-import { isInMakeTest, ROOT, testFiles } from "./tiers.ts";
+import { TEST_FILES, testFilesWith } from "./files.ts";
+import { isInMakeTest } from "./tiers.ts";
 import { filesOf, TOPICS, topicsNamed } from "./topics.ts";
 
-const files = testFiles();
 const inTopics = new Set(Object.values(TOPICS).flatMap(filesOf));
 
 test("each test that make test leaves out or shortens belongs to a topic of e2e/test/topics.ts", () => {
-  const hasLongForm = (file: string) =>
-    /env\.QUORATE_LONG|testing\/long\.ts/.test(readFileSync(join(ROOT, file), "utf8"));
-  const homeless = files.filter((file) => !inTopics.has(file) && (!isInMakeTest(file) || hasLongForm(file)));
-  assert.deepEqual(homeless, []);
+  const shortened = testFilesWith(/env\.QUORATE_LONG|testing\/long\.ts/);
+  const leftOut = TEST_FILES.filter((file) => !isInMakeTest(file));
+  assert.deepEqual(
+    [...leftOut, ...shortened].filter((file) => !inTopics.has(file)),
+    [],
+  );
 });
 
 test("each file of a topic exists", () => {
   assert.deepEqual(
-    [...inTopics].filter((file) => !files.includes(file)),
+    [...inTopics].filter((file) => !TEST_FILES.includes(file)),
     [],
   );
 });
@@ -27,4 +27,12 @@ test("a word names a topic, a group of topics, or none", () => {
   assert.ok(topicsNamed("zfs").includes("zfs-killed"));
   assert.deepEqual(topicsNamed("all"), Object.keys(TOPICS));
   assert.deepEqual(topicsNamed("constructor"), []);
+});
+
+test("property tests have a seed: that of lib/testing/properties.ts, or their own", () => {
+  const seeded = testFilesWith(/\bseed\b/);
+  assert.deepEqual(
+    testFilesWith(/^import .* from "fast-check"/m).filter((file) => !seeded.includes(file)),
+    [],
+  );
 });

@@ -2,6 +2,8 @@
  * The tests that are too long for `make test`, by topic: `make test-long TOPIC=name`. A topic must end within 25 minutes on two cores; split one
  * that does not. Topics run with `QUORATE_LONG=1`.
  */
+import { testFilesWith } from "./files.ts";
+
 export interface Topic {
   readonly about: string;
   /** Files that `make test` leaves out. */
@@ -38,21 +40,30 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
 const ON_EACH_STORAGE = replication("run", "cases", "copies", "killed", "removal", "guest-mark");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
-  model: { about: "the large searches of the fencing model", also: ["e2e/test/fencing.model.test.ts"] },
+  model: { about: "the fencing model, with many faults", also: ["e2e/test/fencing.model.test.ts"] },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
-    also: ["simulator/scenarios.test.ts"],
+    also: ["simulator/scenarios.test.ts", "simulator/search.test.ts"],
+  },
+  properties: {
+    about: "all property tests, with new seeds",
+    also: testFilesWith(/^import .*testing\/properties\.ts/m),
   },
   conformance: { about: "all conformance scenarios", also: ["simulator/conformance.test.ts"] },
-  api: { about: "long outages of a real API server", only: ["controllers/ha/api-flaps.api.test.ts"] },
+  api: {
+    about: "leader election and outages of a real API server, in real time",
+    only: ["controllers/ha/api-flaps.api.test.ts", "kube/election.api.test.ts"],
+    also: ["agent/replication/transfer/admission.api.test.ts"],
+  },
+  deadlines: {
+    about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
+    also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
+  },
   corosync: {
     about: "real corosync: random configurations and changes of members",
     also: ["corosync/conf/corosync-conf.host.test.ts"],
   },
-  replication: {
-    about: "replication on ZFS in user space, and new random histories",
-    also: ["agent/replication/history.test.ts", ...ON_EACH_STORAGE],
-  },
+  replication: { about: "replication on ZFS in user space", also: ON_EACH_STORAGE },
   btrfs: { about: "replication on btrfs", also: ON_EACH_STORAGE, env: { QUORATE_STORAGE: "btrfs" } },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),

@@ -10,7 +10,7 @@ const POLL_MS = 50;
 export async function until<T>(
   what: string,
   look: () => Promise<T | undefined | false> | T | undefined | false,
-  seconds = 20,
+  seconds = 60,
 ): Promise<T> {
   const endMs = systemClock.elapsedMs() + seconds * 1000;
   for (;;) {

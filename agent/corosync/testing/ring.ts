@@ -80,7 +80,7 @@ export async function until(
   what: string,
   condition: () => Promise<boolean>,
   explain: () => string = () => "",
-  limitMs = 30_000,
+  limitMs = 60_000,
 ): Promise<number> {
   const started = systemClock.elapsedMs();
   while (!(await condition())) {

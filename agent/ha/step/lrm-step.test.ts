@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../lib/testing/properties.ts";
 import type { LrmEffect, LrmGuestView, LrmState, LrmView } from "./index.ts";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts";
 import { choosePlan } from "./shutdown.ts";

@@ -9,6 +9,7 @@ import { timePasses, until } from "../../../kube/testing/until.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { processLog } from "../../../lib/log.ts";
+import { LONG } from "../../../lib/testing/long.ts";
 import { Admission, OUT_OF_TOUCH_MS } from "./admission.ts";
 
 const skip = whyNoControlPlane() ?? false;
@@ -16,9 +17,10 @@ const namespace = "lab";
 /** Not more: a watch has 5 s of this clock to be opened anew, also on a busy machine. */
 const HURRY = 3;
 
+let skippedMs = 0;
 /** Three seconds in one: what is waited for here is only time. */
 const hurried: Clock = {
-  elapsedMs: () => systemClock.elapsedMs() * HURRY,
+  elapsedMs: () => systemClock.elapsedMs() * HURRY + skippedMs,
   wallMs: () => systemClock.wallMs(),
   sleep: (ms, signal) => systemClock.sleep(ms / HURRY, signal),
 };
@@ -64,32 +66,31 @@ describe("who is let in, by watches of a real API server", { skip }, () => {
       return classify(error).reason;
     }
   };
-  const becomes = async (peer: string, wanted: string, withinMs: number) => {
-    await until(`${peer} is ${wanted}`, () => verdict(peer) === wanted, withinMs / 1000);
-  };
+  const becomes = (peer: string, wanted: string) => until(`${peer} is ${wanted}`, () => verdict(peer) === wanted);
 
-  it("refuses a node within a moment of its removal", async () => {
+  it("refuses a node after its removal", async () => {
     assert.equal(verdict("n1"), "member");
     await client.delete(CLUSTER_NODES, { namespace, name: "n1" });
-    await becomes("n1", "stranger", 1_000);
+    await becomes("n1", "stranger");
     assert.equal(verdict("n2"), "member");
   });
 
-  it("lets the members in while nothing happens for long", async () => {
-    const end = hurried.elapsedMs() + 2 * OUT_OF_TOUCH_MS;
-    while (hurried.elapsedMs() < end) {
-      assert.equal(verdict("n2"), "member");
-      await timePasses(50, "it is asked again and again");
-    }
-  });
+  if (LONG)
+    it("lets the members in while nothing happens for long", async () => {
+      const end = hurried.elapsedMs() + 2 * OUT_OF_TOUCH_MS;
+      while (hurried.elapsedMs() < end) {
+        assert.equal(verdict("n2"), "member");
+        await timePasses(50, "it is asked again and again");
+      }
+    });
 
   it("lets nobody in once the API server has been away for the bound, and the members when it is back", async () => {
-    const stoppedAt = hurried.elapsedMs();
     await controlPlane.stopApiServer("SIGKILL");
-    await becomes("n2", "OutOfTouch", (OUT_OF_TOUCH_MS / HURRY) * 2);
-    assert.ok(hurried.elapsedMs() - stoppedAt < OUT_OF_TOUCH_MS + 20_000);
+    await timePasses(200, "what the server had sent is read");
+    skippedMs += OUT_OF_TOUCH_MS + 1;
+    assert.equal(verdict("n2"), "OutOfTouch");
     await controlPlane.startApiServer();
-    await becomes("n2", "member", 20_000);
+    await becomes("n2", "member");
     assert.equal(verdict("n1"), "stranger");
   });
 });

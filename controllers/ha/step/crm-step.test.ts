@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import { named } from "../../../lib/named.ts";
+import { fc } from "../../../lib/testing/properties.ts";
 import { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "./crm-step.ts";
 import type { CommandResult, CrmEffect, CrmState, CrmView, GuestView, NodeView } from "./index.ts";
 import { guest, node, view } from "./testing/views.ts";

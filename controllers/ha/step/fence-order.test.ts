@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
 import type { FenceOutcome } from "../../../crds/index.ts";
+import { fc } from "../../../lib/testing/properties.ts";
 import { type FenceNeed, type GivenOrder, nextFenceOrder } from "./fence-order.ts";
 
 const need: FenceNeed = { boot: "n1/boot@3", renewTime: "t", levels: [1, 3], agents: ["n2", "n4"] };

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
 import type { ClusterNode } from "../../../crds/index.ts";
 import { validate } from "../../../crds/testing/validate.ts";
+import { fc } from "../../../lib/testing/properties.ts";
 import { type FenceObservations, fenceGate, type LeaseSample, observeLeases } from "./fence-gate.ts";
 import { fenceProof, type GateQuestion, gateParameters, recordedQuestion } from "./fence-proof.ts";
 import { deriveTimings } from "./timings.ts";

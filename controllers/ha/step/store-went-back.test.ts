@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import { fc } from "../../../lib/testing/properties.ts";
 import { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState } from "./crm-step.ts";
 import type { CrmState, CrmView, DecidedState, GuestRecord, GuestView, NodeView } from "./index.ts";
 import * as views from "./testing/views.ts";

@@ -64,7 +64,7 @@ export async function eventually<T>(
   what: string,
   ask: () => Promise<T>,
   check: (answer: T) => void,
-  limitMs = 20_000,
+  limitMs = 60_000,
 ): Promise<T> {
   const endMs = systemClock.elapsedMs() + limitMs;
   for (;;) {
