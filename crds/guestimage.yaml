@@ -132,7 +132,7 @@ spec:
                         title: GuestImageState
                         type: string
                         enum: [Pending, Downloading, Converting, Ready, Failed]
-                        description: "Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again."
+                        description: "Pending: it waits for the digest, for other images or for an upload. Failed: see reason and message; it is tried again."
                       digest:
                         type: string
                         maxLength: 135

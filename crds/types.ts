@@ -2678,7 +2678,8 @@ export interface GuestImageNode {
    */
   observedGeneration?: number;
   /**
-   * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
+   * Pending: it waits for the digest, for other images or for an upload. Failed: see reason and message; it is tried
+   * again.
    */
   state: GuestImageState;
   /**
@@ -2708,7 +2709,8 @@ export interface GuestImageNode {
 }
 
 /**
- * Pending: it waits for the digest, for its turn or for an upload. Failed: see reason and message; it is tried again.
+ * Pending: it waits for the digest, for other images or for an upload. Failed: see reason and message; it is tried
+ * again.
  */
 export type GuestImageState = "Pending" | "Downloading" | "Converting" | "Ready" | "Failed";
 export const GuestImageState = ["Pending", "Downloading", "Converting", "Ready", "Failed"] as const;

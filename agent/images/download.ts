@@ -1,0 +1,108 @@
+import { QuorateError } from "../../lib/errors.ts";
+import { asUser } from "../guests/index.ts";
+import type { Host } from "../host/index.ts";
+import { IMAGE_USER, MAX_FILE_BYTES, tooLarge } from "./store.ts";
+
+const MAX_CHECKSUM_BYTES = 1024 * 1024;
+const TIMEOUT_MS = 30_000;
+/** A download that stands still ends after a minute. This only ends one that drips. */
+const DOWNLOAD_TIMEOUT_MS = 48 * 3_600_000;
+const EXIT = { httpError: 22, cannotResume: 33, tooLarge: 63, notInstalled: 127 };
+const PROXY = /^\s*(?:export\s+)?((?:https?|all|no)_proxy)=["']?([^"'\r\n]*)/gim;
+
+/** Downloads with the host's curl, which brings the host's certificate authorities. It runs without privileges. */
+export class Downloads {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /**
+   * Continues the file, or begins anew if the server cannot resume.
+   * @throws QuorateError DownloadFailed, ImageTooLarge, ToolMissing
+   */
+  async file(url: string, path: string, signal: AbortSignal): Promise<void> {
+    const args = ["--continue-at", "-", "--max-filesize", String(MAX_FILE_BYTES), "--dump-header", `${path}.headers`];
+    let result = await this.#curl(url, path, args, signal);
+    if (result.exitCode === EXIT.cannotResume) {
+      await this.#host.folders.remove(path);
+      result = await this.#curl(url, path, args, signal);
+    }
+    if (result.exitCode === EXIT.tooLarge) throw tooLarge("file");
+    // 416: the file has all bytes already. Its digest shows whether they are right.
+    if (result.exitCode !== 0 && result.stdout !== "416") throw failure(url, "spec.url", result);
+  }
+
+  /** The whole length of the file that is being downloaded, if the server has told it. */
+  async lengthOf(path: string): Promise<number | undefined> {
+    const all = String((await this.#host.readFile(`${path}.headers`)) ?? "");
+    const last = all.split(/^(?=HTTP\/)/m).at(-1) ?? "";
+    if (!/^HTTP\/\S+ 20[06]/.test(last)) return undefined;
+    const length = /^content-range:.*\/(\d+)/im.exec(last) ?? /^content-length:\s*(\d+)/im.exec(last);
+    return length === null ? undefined : Number(length[1]);
+  }
+
+  /** @throws QuorateError DownloadFailed, ToolMissing */
+  async checksums(url: string, path: string, signal: AbortSignal): Promise<Buffer> {
+    const args = ["--max-filesize", String(MAX_CHECKSUM_BYTES), "--max-time", "60"];
+    const result = await this.#curl(url, path, args, signal);
+    if (result.exitCode !== 0) throw failure(url, "spec.checksumURL", result);
+    return (await this.#host.readFile(path, { maxBytes: MAX_CHECKSUM_BYTES })) ?? Buffer.alloc(0);
+  }
+
+  async #curl(url: string, path: string, more: readonly string[], signal: AbortSignal) {
+    const [command = "", ...args] = [
+      ...asUser(IMAGE_USER),
+      ...["curl", "--disable", "--silent", "--show-error", "--fail", "--globoff", "--location", "--max-redirs", "10"],
+      // A checksum file is trusted for its HTTPS, so no redirect may drop that.
+      ...["--proto", "=http,https", "--proto-redir", url.startsWith("https:") ? "=https" : "=http,https"],
+      ...["--connect-timeout", "30", "--speed-limit", "1024", "--speed-time", "60"],
+      ...["--write-out", "%{http_code}", "--output", path, ...more, "--config", "-"],
+    ];
+    const result = await this.#host.run(command, args, {
+      // Not as an argument: the query of a signed URL is a secret.
+      input: `url = "${url.replaceAll(/["\\]/g, "\\$&").replaceAll(/\s/g, encodeURIComponent)}"\n`,
+      env: await this.#proxies(),
+      exitCodes: Array.from({ length: 128 }, (_, code) => code),
+      timeoutMs: DOWNLOAD_TIMEOUT_MS,
+      signal,
+    });
+    if (result.exitCode === EXIT.notInstalled)
+      throw new QuorateError("ToolMissing", "the host has no curl; install it");
+    return result;
+  }
+
+  /** The proxy variables that systemd gives to services, and over them those of /etc/environment. */
+  async #proxies(): Promise<Record<string, string>> {
+    const systemd = await this.#host.run("systemctl", ["show-environment"], { timeoutMs: TIMEOUT_MS }).catch(() => {});
+    const text = `${systemd?.stdout ?? ""}\n${(await this.#host.readFile("/etc/environment")) ?? ""}`;
+    // curl ignores HTTP_PROXY in capitals.
+    return Object.fromEntries(
+      [...text.matchAll(PROXY)].map(([, name = "", value = ""]) => [name.toLowerCase(), value.trim()]),
+    );
+  }
+}
+
+/** Without its query, which may be a secret. */
+export function shown(url: string): string {
+  return url.replace(/[?#].*/, "");
+}
+
+function failure(
+  url: string,
+  field: string,
+  result: { exitCode: number; stdout: string; stderr: string },
+): QuorateError {
+  // curl quotes a proxy that it cannot parse, with its password.
+  const said = result.stderr
+    .replace(/^curl: \(\d+\) /, "")
+    .replaceAll(/\S*@/g, "")
+    .trim()
+    .slice(0, 300);
+  const remedy =
+    result.exitCode === EXIT.httpError || result.exitCode === EXIT.tooLarge
+      ? `check ${field}`
+      : `check ${field}, the server, and the host's network and proxy settings`;
+  return new QuorateError("DownloadFailed", `${shown(url)} could not be downloaded: ${said}; ${remedy}`);
+}

@@ -1,0 +1,35 @@
+/** Which images a node fetches and keeps. Pure. */
+import { type Guest, type GuestImage, hadDisks } from "../../crds/index.ts";
+
+/** The names of the images that this node fetches before a start asks for them. A CD is needed wherever its guest may fail over to. */
+export function neededOn(node: string, guests: readonly Guest[]): Set<string> {
+  const fresh = guests.filter((guest) => guest.status?.nodeName === node && !hadDisks(guest));
+  return new Set([...fresh.flatMap(bootImageOf), ...guests.flatMap(cdsOf)]);
+}
+
+/** The names of the images that stay where they are, so that the next guest needs no download. */
+export function namedBy(guests: readonly Guest[]): Set<string> {
+  return new Set([...guests.flatMap(bootImageOf), ...guests.flatMap(cdsOf)]);
+}
+
+/** Undefined until the controllers have pinned what a node found in the checksum file. */
+export function digestOf({ metadata, spec, status }: GuestImage): string | undefined {
+  return (
+    spec.digest?.toLowerCase() ?? (status?.observedGeneration === metadata.generation ? status?.digest : undefined)
+  );
+}
+
+/** In the store. Without a digest, it is the key under which the checksum file is read. */
+export function keyOf(image: GuestImage): string {
+  const key = digestOf(image)?.replace(":", "-") ?? `checksums-${image.metadata.uid}-${image.metadata.generation}`;
+  if (/^[a-z0-9-]+$/.test(key)) return key;
+  throw new TypeError(`GuestImage "${image.metadata.name}" has a digest that its schema does not allow`);
+}
+
+function bootImageOf({ spec }: Guest): string[] {
+  return spec.machine?.image === undefined ? [] : [spec.machine.image];
+}
+
+function cdsOf({ spec }: Guest): string[] {
+  return spec.machine?.cdDrives?.map(({ image }) => image) ?? [];
+}

@@ -1,0 +1,126 @@
+import { QuorateError } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import { HEAD_BYTES, refused } from "./formats.ts";
+
+const STORE = "/var/lib/quorate/image-store";
+const GIB = 1024 ** 3;
+const TIMEOUT_MS = 30_000;
+/** For a command that reads or writes a whole image. */
+export const LONG_TIMEOUT_MS = 6 * 3_600_000;
+/** Of a file that is downloaded or uploaded. */
+export const MAX_FILE_BYTES = 256 * GIB;
+/** Of the disk in an image. */
+export const MAX_DISK_BYTES = 2048 * GIB;
+/** Runs curl, qemu-img and the unpackers. No account has this id; those of guests begin right after it. */
+export const IMAGE_USER = 2_010_000_000;
+
+/** A complete raw image. */
+export interface Stored {
+  readonly path: string;
+  /** What it was made from, such as `qcow2+xz`. */
+  readonly format: string;
+  readonly sizeBytes: number;
+}
+
+/**
+ * The folder of raw images. Each has a key that names its content: `KEY.FORMAT.SIZE.raw` is complete, `KEY.work` is the folder in which it is
+ * made.
+ */
+export class ImageStore {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** By key. Undefined for a key that has only a work folder. */
+  async list(): Promise<Map<string, Stored | undefined>> {
+    const found = new Map<string, Stored | undefined>();
+    for (const name of await this.#host.folders.list(STORE)) {
+      const [key = "", format = "", size, ending] = name.split(".");
+      if (ending === "raw") found.set(key, { path: `${STORE}/${name}`, format, sizeBytes: Number(size) });
+      else if (!found.has(key)) found.set(key, undefined);
+    }
+    return found;
+  }
+
+  async remove(key: string): Promise<void> {
+    for (const name of await this.#host.folders.list(STORE))
+      if (name.startsWith(`${key}.`)) await this.#host.folders.remove(`${STORE}/${name}`);
+  }
+
+  /** The work folder, with what an earlier try left in it. Only IMAGE_USER can enter it. */
+  async begin(key: string): Promise<string> {
+    const folder = `${STORE}/${key}.work`;
+    await this.#host.folders.make(STORE, 0o755);
+    await this.#host.folders.make(folder, 0o700);
+    await this.give(folder);
+    return folder;
+  }
+
+  async give(path: string): Promise<void> {
+    await this.#run("chown", "-h", "--", `${IMAGE_USER}:${IMAGE_USER}`, path);
+  }
+
+  /** Takes a raw file out of its work folder. It gets its name when it is on stable storage, so an image that is listed is whole. */
+  async finish(key: string, file: string, format: string): Promise<void> {
+    const taken = `${STORE}/${key}.new`;
+    await this.#host.folders.rename(file, taken);
+    // The file was in the hands of a program that read untrusted data.
+    const [size, kind] = (await this.#run("stat", "-c", "%s:%F %h", "--", taken)).trim().split(":");
+    if (kind !== "regular file 1") throw refused("it holds no disk; use another image");
+    await this.#run("chown", "-h", "--", "0:0", taken);
+    await this.#run("chmod", "0644", "--", taken);
+    await this.#host.run("sync", ["--", taken], { timeoutMs: LONG_TIMEOUT_MS });
+    await this.#host.folders.rename(taken, `${STORE}/${key}.${format}.${size}.raw`);
+    await this.#host.folders.remove(`${STORE}/${key}.work`);
+    await this.#run("sync", "--", STORE);
+  }
+
+  /** 0 for a file that is not there. */
+  async sizeOf(path: string): Promise<number> {
+    const options = { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] };
+    return Number((await this.#host.run("stat", ["-c", "%s", "--", path], options)).stdout);
+  }
+
+  async headOf(path: string): Promise<Buffer> {
+    const hex = await this.#run("od", "-An", "-v", "-tx1", "-N", String(HEAD_BYTES), "--", path);
+    return Buffer.from(hex.replaceAll(/\s/g, ""), "hex");
+  }
+
+  /** @param like a digest of the wanted algorithm */
+  async digestOf(path: string, like: string, signal: AbortSignal): Promise<string> {
+    const algorithm = like.startsWith("sha512:") ? "sha512" : "sha256";
+    const { stdout } = await this.#host.run(`${algorithm}sum`, ["--", path], { timeoutMs: LONG_TIMEOUT_MS, signal });
+    return `${algorithm}:${stdout.split(" ")[0]}`;
+  }
+
+  /**
+   * The store is usually on the host's root file system, where the agent and corosync must be able to write. So images leave 2 GiB free, or a tenth of
+   * a smaller file system.
+   * @throws QuorateError NoSpace
+   */
+  async requireRoom(bytes: number): Promise<void> {
+    const answer = await this.#run("stat", "-f", "-c", "%S %a %b", "--", STORE);
+    const [block = 0, free = 0, all = 0] = answer.split(" ").map(Number);
+    const reserve = Math.min(2 * GIB, (all * block) / 10);
+    if (free * block - bytes >= reserve) return;
+    throw new QuorateError(
+      "NoSpace",
+      `${STORE} has no room for it beside the ${inUnits(reserve)} that stay free; make room, or mount a larger file system there`,
+    );
+  }
+
+  async #run(command: string, ...args: string[]): Promise<string> {
+    return (await this.#host.run(command, args, { timeoutMs: TIMEOUT_MS })).stdout;
+  }
+}
+
+export function inUnits(bytes: number): string {
+  return bytes < GIB ? `${Math.ceil(bytes / 1024 ** 2)} MiB` : `${Math.ceil((bytes / GIB) * 10) / 10} GiB`;
+}
+
+export function tooLarge(what: "file" | "disk"): QuorateError {
+  const limit = inUnits(what === "file" ? MAX_FILE_BYTES : MAX_DISK_BYTES);
+  return new QuorateError("ImageTooLarge", `the ${what} is larger than the limit of ${limit}; use a smaller image`);
+}
