@@ -1,0 +1,114 @@
+import { type Guest, type GuestUserData, hadDisks } from "../../crds/index.ts";
+import { CONFIG_MAPS, type EventRecorder, type KubeApi, SECRETS } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { guestId, StartRefused } from "../guests/index.ts";
+import type { Host } from "../host/index.ts";
+import { type SeedInputs, seedFiles } from "./seed-files.ts";
+
+/** In memory: a seed holds passwords, and is made again at each start. */
+const SEEDS = "/run/quorate/seeds";
+const TIMEOUT_MS = 30_000;
+const FIELDS = ["password", "userData", "networkData"] as const;
+
+export interface SeedsOptions {
+  readonly namespace: string;
+  readonly host: Host;
+  readonly client: Pick<KubeApi, "get">;
+  readonly events: Pick<EventRecorder, "event">;
+}
+
+export class Seeds {
+  readonly #options: SeedsOptions;
+
+  constructor(options: SeedsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Makes the guest's seed, a raw FAT disk alone in a folder that only root can enter.
+   * @returns its path on the host; undefined for a guest without cloud-init
+   * @throws StartRefused CloudInitDataMissing, CloudInitDataUnreadable, CloudInitInvalid
+   */
+  async make(guest: Guest): Promise<string | undefined> {
+    if (guest.spec.machine?.cloudInit === undefined) return undefined;
+    const { host } = this.#options;
+    const files = await this.#files(guest);
+    const folder = this.#folderOf(guest.metadata.name);
+    const work = `${folder}.work`;
+    await host.folders.make(SEEDS, 0o755);
+    await host.folders.remove(work);
+    for (const each of [folder, work]) await host.folders.make(each, 0o700);
+    try {
+      for (const [name, content] of files)
+        await host.writeFileAtomic(`${work}/files/${name}`, content, { mode: 0o600, untilReset: true });
+      const source = { driver: "vvfat", dir: `${work}/files`, label: "CIDATA", floppy: true, "fat-type": 12 };
+      const args = ["convert", "-O", "raw", `json:${JSON.stringify(source)}`, `${work}/seed.raw`];
+      await host.run("qemu-img", args, { timeoutMs: TIMEOUT_MS });
+      await host.folders.rename(`${work}/seed.raw`, `${folder}/seed.raw`);
+    } finally {
+      await host.folders.remove(work);
+    }
+    return `${folder}/seed.raw`;
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#options.host.folders.remove(this.#folderOf(name));
+  }
+
+  #folderOf(name: string): string {
+    return `${SEEDS}/${guestId({ namespace: this.#options.namespace, name })}`;
+  }
+
+  /**
+   * A guest that has run starts without the data that are gone or unfit. cloud-init applies them once for each instance id, so they are on its disk
+   * already, and a deleted Secret must not hold up a failover.
+   */
+  async #files(guest: Guest): Promise<Map<string, Buffer>> {
+    const { namespace, events } = this.#options;
+    const hasRun = hadDisks(guest) || guest.status?.lastNodeName !== undefined;
+    const inputs: { -readonly [Field in keyof SeedInputs]: Buffer } = {};
+    let files = seedFiles(guest, namespace, inputs);
+    for (const field of FIELDS) {
+      const reference = guest.spec.machine?.cloudInit?.[field];
+      if (reference === undefined) continue;
+      try {
+        const value = await this.#read(guest, field, reference);
+        files = seedFiles(guest, namespace, { ...inputs, [field]: value });
+        inputs[field] = value;
+      } catch (error) {
+        const { reason, message } = classify(error);
+        if (!hasRun || reason === "CloudInitDataUnreadable") throw error;
+        const note = `${message}. The guest has run before, so it starts without its ${field}`;
+        events.event({ regarding: guest, type: "Warning", reason, action: "Start", note });
+      }
+    }
+    return files;
+  }
+
+  async #read(guest: Guest, field: string, { secretName, configMapName = "", key }: GuestUserData): Promise<Buffer> {
+    const what = secretName === undefined ? `ConfigMap "${configMapName}"` : `Secret "${secretName}"`;
+    const about = `cloudInit.${field} of Guest "${guest.metadata.name}"`;
+    const values = await this.#valuesOf(secretName, configMapName).catch((error: unknown) => {
+      const { reason, message } = classify(error);
+      const why =
+        reason === "Forbidden" ? "the controllers have not granted it yet; if this lasts, see their log" : message;
+      throw new StartRefused("CloudInitDataUnreadable", `${about}: ${what} cannot be read: ${why}`, { cause: error });
+    });
+    const value = values?.get(key);
+    if (value !== undefined) return value;
+    const problem = values === undefined ? "does not exist; create it" : `has no key "${key}"; add it`;
+    throw new StartRefused("CloudInitDataMissing", `${about}: ${what} ${problem}, or correct the Guest`);
+  }
+
+  async #valuesOf(secretName: string | undefined, configMapName: string): Promise<Map<string, Buffer> | undefined> {
+    const { client, namespace } = this.#options;
+    const decoded = (data: Record<string, string> | undefined, encoding: BufferEncoding) =>
+      Object.entries(data ?? {}).map(([key, value]) => [key, Buffer.from(value, encoding)] as const);
+    if (secretName !== undefined) {
+      const secret = await client.get(SECRETS, { namespace, name: secretName });
+      return secret && new Map(decoded(secret.data, "base64"));
+    }
+    const map = await client.get(CONFIG_MAPS, { namespace, name: configMapName });
+    return map && new Map([...decoded(map.data, "utf8"), ...decoded(map.binaryData, "base64")]);
+  }
+}
