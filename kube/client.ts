@@ -154,16 +154,17 @@ export class KubeClient {
     }
   }
 
-  /** @throws ConflictError (reason AlreadyExists) */
+  /** @param options.dryRun the server checks the object, and stores nothing. @throws ConflictError (reason AlreadyExists) */
   async create<T extends KubeObject>(
     type: ResourceType<T>,
     object: Written<T>,
-    options: CallOptions & { fieldManager?: string } = {},
+    options: CallOptions & { fieldManager?: string; dryRun?: boolean } = {},
   ): Promise<T> {
+    const query = { ...this.#writing(options.fieldManager), dryRun: options.dryRun === true ? "All" : undefined };
     return this.#json<T>({
       doing: `create ${type.kind} ${formatKey(object.metadata)}`,
       method: "POST",
-      path: pathOf(type, object.metadata.namespace, undefined, this.#writing(options.fieldManager)),
+      path: pathOf(type, object.metadata.namespace, undefined, query),
       body: bodyOf(type, object),
       repeatable: false,
       ...this.#limits(options),

@@ -23,6 +23,7 @@ const REASONS = {
     "ExistingSnapshots",
     "ExistingCluster",
     "GuestInError",
+    "GuestNotReady",
     "HostOff",
     "HostSpeaks",
     "ImageRefused",
