@@ -2,8 +2,10 @@ import { EventRecorder, type KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import type { Logger } from "../lib/log.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
+import { cloudInitController } from "./cloud-init/index.ts";
 import { guestsController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
+import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
 import { policyController, showPolicies } from "./policies/index.ts";
 import { qdeviceController } from "./qdevice/index.ts";
@@ -31,7 +33,15 @@ export interface ControllersOptions {
   readonly only?: readonly ControllerName[];
 }
 
-export type ControllerName = "membership" | "guests" | "ha" | "replication" | "policies" | "certificates" | "storages";
+export type ControllerName =
+  | "membership"
+  | "guests"
+  | "ha"
+  | "replication"
+  | "policies"
+  | "certificates"
+  | "storages"
+  | "images";
 
 const ALL: readonly ControllerName[] = [
   "membership",
@@ -41,6 +51,7 @@ const ALL: readonly ControllerName[] = [
   "policies",
   "certificates",
   "storages",
+  "images",
 ];
 
 /**
@@ -89,6 +100,9 @@ export class Controllers {
       ...(only.includes("guests") ? [runController(guestsController(client), parts)] : []),
       ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
+      ...(only.includes("images")
+        ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
+        : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
       ...(only.includes("ha") ? [runController(unattendedController(), parts)] : []),
       ...(only.includes("certificates")
