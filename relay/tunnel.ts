@@ -9,10 +9,14 @@ import { keepAlive } from "./heartbeat.ts";
 import type { SessionSecret } from "./keys.ts";
 
 const SERVICE = "quorate-relay:relay";
+/** A message counts as a heartbeat only when it is complete, and the relay refuses large ones. */
+const MESSAGE_BYTES = 64 * 1024;
 const DIAL_MS = 10_000;
 const DIAL_AGAIN_MS = 250;
 /** For the agent, this includes the wait for the user. */
 const HANDSHAKE_MS = 30_000;
+/** After the other end has gone, what it sent can be read for so long. */
+const UNREAD_MS = 30_000;
 /** OpenSSL takes such keys only with SHA-256. Nobody is trusted by a certificate. */
 const TLS = { minVersion: "TLSv1.3" as const, ciphers: "TLS_AES_128_GCM_SHA256", ca: [] };
 
@@ -53,8 +57,8 @@ async function handshake(link: Duplex, secured: Promise<TLSSocket>): Promise<Dup
   const closed = once(link, "close").then(() => Promise.reject(new Error("closed")));
   try {
     const socket = await Promise.race([secured, closed]);
-    // Readers see an error as the end of the stream.
-    return socket.on("error", () => {});
+    // A tunnel is never half open. Readers see an error as its end.
+    return socket.on("error", () => {}).once("end", () => socket.destroy());
   } catch (cause) {
     link.destroy();
     const message = `the TLS handshake through the relay failed: ${classify(cause).message}`;
@@ -67,9 +71,15 @@ async function handshake(link: Duplex, secured: Promise<TLSSocket>): Promise<Dup
 async function linkOf(socket: WebSocket, signal: AbortSignal): Promise<Duplex> {
   const { createWebSocketStream } = await import("ws");
   const link = createWebSocketStream(socket).on("error", () => {});
+  link._write = (data: Buffer, _, done) => {
+    for (let at = MESSAGE_BYTES; at < data.length + MESSAGE_BYTES; at += MESSAGE_BYTES)
+      socket.send(data.subarray(at - MESSAGE_BYTES, at), at < data.length ? undefined : done);
+    if (data.length === 0) done();
+  };
   keepAlive(socket);
   const end = () => link.destroy();
   signal.addEventListener("abort", end);
+  socket.once("close", () => setTimeout(end, UNREAD_MS).unref());
   link.once("close", () => signal.removeEventListener("abort", end));
   if (signal.aborted) end();
   return link;

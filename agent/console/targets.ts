@@ -1,0 +1,128 @@
+import { type Duplex, Readable } from "node:stream";
+import { API_VERSION, type ConsoleSession, type Guest } from "../../crds/index.ts";
+import type { EventRecorder, Happening } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
+import { newInLog, readBytes, readMessage, sendMessage } from "../../relay/index.ts";
+import type { ConsoleAccess } from "../guests/index.ts";
+
+const FOLLOW_MS = 500;
+/** A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected. */
+const BACKLOG_BYTES = 1024 * 1024;
+
+const OPENED = { Serial: "the serial console", VNC: "the screen", Log: "the console's log", Upload: "an upload" };
+
+export interface TargetsOptions {
+  readonly node: string;
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly events: Pick<EventRecorder, "event">;
+  readonly guest: (name: string) => Guest | undefined;
+  /** Undefined if the guest's driver has no console. */
+  readonly console: (guest: Guest) => ConsoleAccess | undefined;
+  readonly receiveImage: (name: string, data: Readable, signal: AbortSignal) => Promise<unknown>;
+}
+
+/** Connects the tunnel of a session to what it asks for. `relay/messages.ts` describes what is said. */
+export class Targets {
+  readonly #options: TargetsOptions;
+  /** Who has the serial console, by guest. QEMU serves one client, and would let a second one wait in silence. */
+  readonly #serial = new Map<string, ConsoleSession>();
+
+  constructor(options: TargetsOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when all is said. @throws QuorateError for the user */
+  async serve(session: ConsoleSession, tunnel: Duplex, log: Logger, signal: AbortSignal): Promise<void> {
+    const { events, namespace, node } = this.#options;
+    const { type, targetName: name, user } = session.spec;
+    const opened = (regarding: Happening["regarding"], reason: string) => {
+      const note = `user ${JSON.stringify(user)} opened ${OPENED[type]} on node ${node} (session ${session.metadata.name})`;
+      log.info({ target: name }, note);
+      events.event({ regarding, type: "Normal", reason, action: "Connect", note });
+      sendMessage(tunnel, {});
+    };
+    if (type === "Upload") {
+      opened({ apiVersion: API_VERSION, kind: "GuestImage", namespace, name }, "UploadOpened");
+      return this.#upload(name, tunnel, signal);
+    }
+    const { guest, access } = this.#find(name);
+    if (type === "Log") {
+      opened(guest, "ConsoleOpened");
+      return this.#log(session, tunnel, signal);
+    }
+    using _claim = type === "Serial" ? this.#claimSerial(session) : undefined;
+    const socket = await access.connect({ namespace, name }, type);
+    opened(guest, "ConsoleOpened");
+    await join(tunnel, socket, type);
+  }
+
+  #find(name: string): { guest: Guest; access: ConsoleAccess } {
+    const { node } = this.#options;
+    const guest = this.#options.guest(name);
+    if (guest?.status?.nodeName !== node)
+      throw new QuorateError("WrongNode", `guest "${name}" is not on node "${node}"`);
+    const access = this.#options.console(guest);
+    if (access === undefined)
+      throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines have one`);
+    return { guest, access };
+  }
+
+  #claimSerial(session: ConsoleSession): Disposable {
+    const name = session.spec.targetName;
+    const other = this.#serial.get(name);
+    if (other !== undefined)
+      throw new QuorateError(
+        "Locked",
+        `user "${other.spec.user}" has the serial console of guest "${name}"; watch it with "logs --follow", or end that session: kubectl delete consolesession ${other.metadata.name} -n ${this.#options.namespace}`,
+      );
+    this.#serial.set(name, session);
+    return { [Symbol.dispose]: () => this.#serial.delete(name) };
+  }
+
+  async #log({ spec }: ConsoleSession, tunnel: Duplex, signal: AbortSignal): Promise<void> {
+    const { clock, namespace } = this.#options;
+    const name = spec.targetName;
+    let sent: Buffer | undefined;
+    // Only a stream that is read notices its end.
+    tunnel.resume();
+    while (tunnel.writable) {
+      if (tunnel.writableLength < BACKLOG_BYTES) {
+        const log = await this.#find(name).access.log({ namespace, name });
+        const added = sent === undefined ? log : newInLog(sent, log);
+        if (sent === undefined || added.length > 0) sendMessage(tunnel, { bytes: added.length });
+        if (added.length > 0) tunnel.write(added);
+        sent = log;
+      }
+      if (spec.follow !== true) return;
+      await clock.sleep(FOLLOW_MS, signal);
+    }
+  }
+
+  async #upload(name: string, tunnel: Duplex, signal: AbortSignal): Promise<void> {
+    const data = Readable.from(readBytes(tunnel, await readMessage(tunnel)), { objectMode: false });
+    try {
+      await this.#options.receiveImage(name, data, signal);
+    } finally {
+      data.on("error", () => {}).destroy();
+    }
+    sendMessage(tunnel, {});
+  }
+}
+
+export function closed(stream: Duplex): Promise<void> {
+  return new Promise((resolve) => (stream.destroyed ? resolve() : stream.once("close", () => resolve())));
+}
+
+/** Until one of the two closes. */
+async function join(tunnel: Duplex, socket: Duplex, type: "Serial" | "VNC"): Promise<void> {
+  socket.on("error", () => {});
+  tunnel.pipe(socket);
+  if (type === "VNC") socket.pipe(tunnel);
+  else socket.on("data", (data) => (tunnel.writableLength > BACKLOG_BYTES ? tunnel.destroy() : tunnel.write(data)));
+  await Promise.race([closed(tunnel), closed(socket)]);
+  socket.destroy();
+  tunnel.end();
+}

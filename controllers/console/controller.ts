@@ -1,0 +1,39 @@
+import { CONSOLE_SESSIONS, type ConsoleSession, SESSION_LIMIT_MS } from "../../crds/index.ts";
+import { type KubeApi, remove } from "../../kube/index.ts";
+import { apart, type Controller, type Moment, type Plan, type Snapshot } from "../runtime/index.ts";
+
+/** Sessions are few and nothing waits for their deletion. So they are listed now and then, not watched. */
+const LOOK_EVERY_MS = 120_000;
+
+interface Facts {
+  readonly sessions: readonly ConsoleSession[];
+}
+
+/** When each session was first seen, by uid, on the clock that never steps. */
+type Seen = ReadonlyMap<string, number>;
+
+/** Deletes the ConsoleSessions that no agent deletes: those that nobody answers, those of lost nodes, and those past the time limit. */
+export function consoleController(client: Pick<KubeApi, "list">): Controller<Seen, Facts> {
+  return {
+    name: "console",
+    reads: { clusters: (cluster) => cluster?.metadata.uid ?? "" },
+    gather: { sessions: async ({ namespace }) => (await client.list(CONSOLE_SESSIONS, { namespace })).items },
+    plan: planCleanUp,
+  };
+}
+
+export function planCleanUp(
+  { clusters, agents }: Pick<Snapshot, "clusters" | "agents">,
+  before: Seen | undefined,
+  { elapsedMs }: Pick<Moment, "elapsedMs">,
+  { sessions }: Partial<Facts>,
+): Plan<Seen, Facts> {
+  if (sessions === undefined) return { needs: ["sessions"] };
+  const seen = new Map(sessions.map(({ metadata: { uid = "" } }) => [uid, before?.get(uid) ?? elapsedMs]));
+  const isOver = ({ metadata: { uid = "" }, spec, status }: ConsoleSession) => {
+    const isServed = status?.publicKey !== undefined && agents().get(spec.nodeName)?.sight.state === "Alive";
+    return elapsedMs - (seen.get(uid) ?? elapsedMs) >= (isServed ? SESSION_LIMIT_MS : LOOK_EVERY_MS / 2);
+  };
+  const work = apart(...sessions.filter(isOver).map((session) => remove(CONSOLE_SESSIONS, session)));
+  return clusters.length + sessions.length === 0 ? { work } : { work, memory: seen, lookAgainMs: LOOK_EVERY_MS };
+}

@@ -1,0 +1,1 @@
+export { consoleController } from "./controller.ts";
