@@ -274,6 +274,46 @@ describe("the chart with helm", { skip }, () => {
     assert.deepEqual([everywhere.args.at(-1), everywhere.livenessProbe.httpGet.host], ["0.0.0.0", undefined]);
   });
 
+  it("lets agents reach the API server without the cluster's DNS, and at an address of their own", async () => {
+    const reach = async (setting: string) =>
+      (await template(`--set=${setting}`))
+        .filter(({ metadata, spec }) => spec?.template !== undefined && metadata.name !== "quorate-relay")
+        .map(({ spec }) => spec?.template?.spec as unknown as AgentPod)
+        .map(({ dnsPolicy, containers }) => [
+          dnsPolicy,
+          containers[0]?.env.find(({ name }) => name === "KUBERNETES_SERVICE_HOST")?.value,
+        ]);
+    assert.deepEqual(await reach("apiServer.host=api.example,agent.apiServer.host=localhost"), [
+      ["Default", "localhost"],
+      [undefined, "api.example"],
+    ]);
+    const [agent] = await reach("apiServer.host=kubernetes.default.svc");
+    assert.deepEqual(agent, ["ClusterFirstWithHostNet", "kubernetes.default.svc"]);
+  });
+
+  it("runs its parts only on nodes that fit the image", async () => {
+    const made = await template("--set=image.architecture=arm64,qnetd.enabled=true,agent.nodeSelector.role=host");
+    const fit = { "kubernetes.io/arch": "arm64", "kubernetes.io/os": "linux" };
+    assert.deepEqual(
+      made.flatMap(({ spec }) => (spec?.template === undefined ? [] : [spec.template.spec?.nodeSelector])),
+      [{ ...fit, role: "host" }, fit, fit, fit],
+    );
+  });
+
+  it("warns when another DaemonSet has the agents' port", async () => {
+    const labels = { app: "csi" };
+    const spec = { hostNetwork: true, containers: [{ name: "csi", image: "csi", ports: [{ containerPort: 9808 }] }] };
+    const other = {
+      ...{ apiVersion: "apps/v1", kind: "DaemonSet", metadata: { name: "csi", namespace: "default" } },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    };
+    await controlPlane.kubectl(["apply", "-f", "-"], { input: JSON.stringify(other) });
+    const said = await helm("upgrade", "--install", "quorate", chart, IMAGE, "-n", NAMESPACE, "--dry-run=server");
+    assert.deepEqual(said.match(/WARNING: DaemonSet \S+ has port \d+/g), [
+      "WARNING: DaemonSet default/csi has port 9808",
+    ]);
+  });
+
   it("has the leader chosen where it is told, and gives rights for nothing else there", async () => {
     const made = await template("--set=leaderElection.namespace=elections");
     const there = made.filter(({ metadata }) => metadata.namespace === "elections");
@@ -449,9 +489,10 @@ interface Manifest {
 }
 
 interface AgentPod {
+  dnsPolicy?: string;
   containers: {
     args: string[];
-    env: { name: string; valueFrom?: unknown }[];
+    env: { name: string; value?: string; valueFrom?: unknown }[];
     livenessProbe: { httpGet: { host?: string } };
   }[];
 }

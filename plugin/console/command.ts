@@ -1,0 +1,47 @@
+import { type Command, InvalidArgumentError } from "commander";
+import { clock, withConnection } from "../command-line.ts";
+import { durationOf, objectName } from "../connection.ts";
+import { printLog } from "./logs.ts";
+import { type SerialOptions, serialConsole } from "./serial.ts";
+import { serveScreen } from "./vnc.ts";
+
+/** `kubectl quorate console`, `vnc` and `logs`. */
+export function addConsoles(top: Command): void {
+  // Ctrl-C ends the process, and with it the connection.
+  const { signal } = new AbortController();
+  const add = (verb: string, description: string) =>
+    top.command(verb).description(description).argument("<guest>", "name of the Guest", objectName);
+  add("console", "the serial console of a machine; leave it with Ctrl-]")
+    .option("--wait", "wait until the guest runs and its console is free", false)
+    .option(
+      "--idle-timeout <duration>",
+      "after piped input: end when the guest is silent for so long",
+      durationOf,
+      2000,
+    )
+    .action(
+      withConnection((connection, name: string, options: SerialOptions) =>
+        serialConsole({ ...connection, clock }, name, options),
+      ),
+    );
+  add("vnc", "the screen of a machine, on a loopback port for a VNC viewer")
+    .option("--port <number>", "the port on 127.0.0.1 [a free one]", portOf)
+    .action(
+      withConnection((connection, name: string, { port = 0 }: { port?: number }) =>
+        serveScreen({ ...connection, clock, signal }, name, port),
+      ),
+    );
+  add("logs", "what the serial console of a machine has printed on its present node")
+    .option("-f, --follow", "go on printing, also after a restart or a move", false)
+    .option("--raw", "keep control characters; a guest can command your terminal with them", false)
+    .action(
+      withConnection((connection, name: string, options: { follow: boolean; raw: boolean }) =>
+        printLog({ ...connection, clock, signal }, name, options),
+      ),
+    );
+}
+
+function portOf(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError("use a number up to 65535.");
+}

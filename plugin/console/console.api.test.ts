@@ -1,0 +1,269 @@
+import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { after, before, describe, it } from "node:test";
+import { pino } from "pino";
+import { ConsoleSessions } from "../../agent/console/sessions.ts";
+import { runtimeFolder } from "../../agent/guests/names.ts";
+import { machineConsole } from "../../agent/guests/qemu/console.ts";
+import { FakeHost } from "../../agent/host/testing/fake-host.ts";
+import { agentClient, applyAccess, controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
+import { CLUSTER_NODES, CONSOLE_SESSIONS, GUEST_IMAGES, GUESTS, type Guest } from "../../crds/index.ts";
+import { EVENTS, KubeClient } from "../../kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { until } from "../../kube/testing/until.ts";
+import { systemClock as clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { sessionKey } from "../../relay/index.ts";
+import { type Relay, startRelay } from "../../relay/server.ts";
+import { whyNotAvailable } from "../../tools/index.ts";
+import { uploadImage } from "../images/upload.ts";
+import { openGuest, type Place } from "./index.ts";
+import { startPlugin, typeOnConsole, type User, vncGreeting } from "./testing/index.ts";
+import { OWN_ADDRESS, publishRelays } from "./testing/relays.ts";
+
+const noAddress = OWN_ADDRESS === undefined && "this machine has no address but loopback";
+const skip = whyNoControlPlane() ?? whyNotAvailable(["helm"]) ?? noAddress;
+const namespace = "lab";
+const NODES = ["n1", "n2"] as const;
+const log = pino({ level: "silent" });
+const fieldManager = "test";
+
+/** Real roles, policies, relays and agents' sessions. Unix sockets play QEMU. One replica of the relay is on a lost node: it never answers. */
+describe("consoles through the API server", { skip }, () => {
+  const stop = new AbortController();
+  const hosts = { n1: new FakeHost(), n2: new FakeHost() };
+  const servers: Server[] = [];
+  const sockets = new Set<Socket>();
+  const relays: Relay[] = [];
+  const agents: Promise<void>[] = [];
+  const received: string[] = [];
+  const fullNodes = new Set<string>();
+  let controlPlane: ControlPlane;
+  let admin: KubeClient;
+  let guest: Guest;
+  let carla: User;
+
+  const folderOn = (node: "n1" | "n2") => hosts[node].path(runtimeFolder({ namespace, name: "web1" }));
+  const sessions = async () => (await admin.list(CONSOLE_SESSIONS, { namespace })).items;
+  const noSessions = () => until("all sessions are deleted", async () => (await sessions()).length === 0, 60);
+  const placeOf = async (name: string): Promise<Place> => {
+    const client = KubeClient.fromKubeconfig(await controlPlane.kubeconfigFor({ name }));
+    return { client, namespace, clock, signal: stop.signal };
+  };
+  const setStatus = async (status: object) => {
+    guest = await admin.mergePatch(GUESTS, guest.metadata, { status }, { fieldManager, subresource: "status" });
+  };
+  const listen = async (where: object, serve: (socket: Socket) => void) => {
+    const server = createServer((socket) => {
+      sockets.add(socket.on("error", () => {}));
+      serve(socket);
+    });
+    servers.push(server);
+    await once(server.listen(where), "listening");
+    return server;
+  };
+
+  async function startAgent(node: "n1" | "n2"): Promise<void> {
+    const folder = folderOn(node);
+    mkdirSync(folder, { recursive: true });
+    await listen({ path: `${folder}/console.sock` }, (s) => s.on("data", (typed) => s.write(`${node}: ${typed}`)));
+    if (node === "n1") await listen({ path: `${folder}/vnc.sock` }, (s) => s.resume().write("RFB 003.008\n"));
+    await admin.create(CLUSTER_NODES, { metadata: { namespace, name: node }, spec: {} } as never);
+    const agent = new ConsoleSessions({
+      ...{ node, namespace, clock, log },
+      client: await agentClient(controlPlane, namespace, node),
+      relayNamespace: () => RELEASE_NAMESPACE,
+      guest: () => guest,
+      console: () => machineConsole(hosts[node]),
+      receiveImage: async (name, data) => {
+        const hash = createHash("sha256");
+        for await (const chunk of data) {
+          if (fullNodes.has(node)) throw new QuorateError("NoSpace", "the disk is full");
+          hash.update(chunk);
+        }
+        received.push(`${node} ${name} sha256:${hash.digest("hex")}`);
+      },
+    });
+    agents.push(agent.run(stop.signal));
+  }
+
+  before(async () => {
+    controlPlane = await startControlPlane();
+    admin = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
+    await applyAccess(controlPlane);
+    await controlPlane.kubectl(["apply", "-f", "-"], { input: OBJECTS });
+    guest = (await admin.get(GUESTS, { namespace, name: "web1" })) as Guest;
+    await setStatus({ nodeName: "n1", state: "Running" });
+    relays.push(await startRelay(0, OWN_ADDRESS), await startRelay(0, OWN_ADDRESS));
+    const lost = await listen({ port: 0, host: OWN_ADDRESS }, () => {});
+    await publishRelays(controlPlane, [...relays.map(({ port }) => port), (lost.address() as AddressInfo).port]);
+    for (const node of NODES) await startAgent(node);
+    carla = { kubeconfig: await controlPlane.kubeconfigFor({ name: "carla" }), namespace };
+  });
+
+  after(async () => {
+    stop.abort();
+    await Promise.all([...agents, ...relays.map((relay) => relay.close())]);
+    for (const socket of sockets) socket.destroy();
+    for (const server of servers) server.close();
+    for (const node of NODES) hosts[node][Symbol.dispose]();
+    await controlPlane?.stop();
+  });
+
+  it("admits a session only with the right to what it opens, and in the user's own name", async () => {
+    const verdict = async (user: string, change: object = {}) => {
+      const spec = { type: "Serial" as const, targetName: "web1", nodeName: "n9", user, publicKey: "x", ...change };
+      const metadata = { namespace, name: "try" };
+      const { client } = await placeOf(user);
+      return client.create(CONSOLE_SESSIONS, { metadata, spec }).then(
+        () => admin.delete(CONSOLE_SESSIONS, metadata).then(() => "admitted"),
+        (error: Error) => error.message,
+      );
+    };
+    await until("the policy is in force", async () => /write "carla"/.test(await verdict("carla", { user: "ada" })));
+    assert.equal(await verdict("carla"), "admitted");
+    assert.equal(await verdict("ada"), "admitted");
+    assert.match(await verdict("carla", { type: "Upload" }), /may not upload images/);
+    assert.match(await verdict("otto"), /cannot create resource "consolesessions"/);
+    // Vera may view everything, may create sessions, and has the console of db1.
+    for (const type of ["Serial", "VNC", "Log"])
+      assert.match(await verdict("vera", { type }), /may not open the console of guest "web1"/);
+    assert.equal(await verdict("vera", { targetName: "db1" }), "admitted");
+    assert.match(await verdict("uma"), /may not open the console/);
+  });
+
+  it("lets only its own agent and the controllers answer or delete a session", async () => {
+    const metadata = { namespace, name: "elsewhere" };
+    const { publicKey } = sessionKey();
+    const { client } = await placeOf("carla");
+    const spec = { type: "Log" as const, targetName: "web1", nodeName: "n9", user: "carla", publicKey };
+    await client.create(CONSOLE_SESSIONS, { metadata, spec });
+    const other = await agentClient(controlPlane, namespace, "n2");
+    const answer = (who: KubeClient) =>
+      who.applyStatus(CONSOLE_SESSIONS, { metadata, status: { publicKey } }, { fieldManager });
+    await assert.rejects(answer(other), /belongs to node "n9"/);
+    await assert.rejects(answer(client), { reason: "Forbidden" });
+    await assert.rejects(other.delete(CONSOLE_SESSIONS, metadata), /the agent of node "n2" may/);
+    assert.equal(await (await controllersClient(controlPlane)).delete(CONSOLE_SESSIONS, metadata), true);
+  });
+
+  it("types from a pipe, leaves an event with the user's name, and no session", async () => {
+    assert.equal(await typeOnConsole(carla, "web1", "hello", /hello\n/), "n1: hello\n");
+    const event = await until("the event", async () =>
+      (await admin.list(EVENTS, { namespace })).items.find(({ reason }) => reason === "ConsoleOpened"),
+    );
+    assert.match(event.note ?? "", /^user "carla" opened the serial console on node n1/);
+    assert.equal(event.regarding.uid, guest.metadata.uid);
+    await noSessions();
+  });
+
+  it("names who has the serial console; deleting that session ends it", async () => {
+    const { tunnel } = await openGuest(await placeOf("ada"), { name: "web1", type: "Serial" });
+    const [first] = await sessions();
+    const refused = openGuest(await placeOf("carla"), { name: "web1", type: "Serial" });
+    await assert.rejects(refused, new RegExp(`user "ada" has the serial console.* ${first?.metadata.name} `));
+    tunnel.resume();
+    await admin.delete(CONSOLE_SESSIONS, first?.metadata ?? assert.fail());
+    await until("the tunnel is closed", () => tunnel.destroyed, 60);
+    await noSessions();
+  });
+
+  it("serves the screen on a loopback port", async () => {
+    assert.equal(await vncGreeting(carla, "web1"), "RFB 003.008\n");
+    await noSessions();
+  });
+
+  it("prints the log without its control characters", async () => {
+    writeFileSync(`${folderOn("n1")}/console.log.1`, "older\r\n".repeat(30_000));
+    writeFileSync(`${folderOn("n1")}/console.log`, "[\x1b[0;32m OK \x1b[0m] up\r\n\x1b]52;c;aGk=\x07\r\n");
+    const stdout = `${"older\n".repeat(30_000)}[ OK ] up\n\\x1b]52;c;aGk=\\x07\n`;
+    assert.deepEqual(await startPlugin(carla, "logs", "web1").ended, { exitCode: 0, stdout, stderr: "" });
+  });
+
+  it("follows a guest that moves, with console and log", async () => {
+    using serial = startPlugin(carla, "console", "web1");
+    using logs = startPlugin(carla, "logs", "web1", "--follow");
+    await serial.untilPrinted("stderr", /connected to web1 on n1/);
+    await logs.untilPrinted("stdout", /x07\n$/);
+    appendFileSync(`${folderOn("n1")}/console.log`, "power down\n");
+    await logs.untilPrinted("stdout", /x07\npower down\n$/);
+    await setStatus({ state: "Stopped" });
+    for (const socket of sockets) socket.destroy();
+    await serial.untilPrinted("stderr", /waiting: guest "web1" does not run/);
+    serial.stdin.write("again\n");
+    writeFileSync(`${folderOn("n2")}/console.log`, "boots\n");
+    await setStatus({ nodeName: "n2", state: "Running" });
+    await serial.untilPrinted("stdout", /^n2: again\n$/);
+    await logs.untilPrinted("stdout", /x07\npower down\nboots\n$/);
+  });
+
+  it("says why a machine has no screen", async () => {
+    const opening = openGuest(await placeOf("carla"), { name: "web1", type: "VNC" });
+    await assert.rejects(opening, /has no screen, because an older release/);
+    await noSessions();
+  });
+
+  it("uploads without the console right, goes on after a node that fails, and sends again only to that", async () => {
+    const file = hosts.n1.path("/Debian_13.qcow2");
+    const content = randomBytes(6_000_001);
+    const digest = `sha256:${createHash("sha256").update(content).digest("hex")}`;
+    writeFileSync(file, content);
+    const place = await placeOf("uma");
+    const lines: string[] = [];
+    const upload = () => uploadImage(place, file, {}, { line: (line) => lines.push(line), progress: () => {} });
+    fullNodes.add("n1");
+    await assert.rejects(upload(), /GuestImage "debian-13" is missing on n1;/);
+    const status = { nodes: [{ name: "n2", state: "Ready", observedGeneration: 1 }] };
+    const key = { namespace, name: "debian-13" };
+    await admin.mergePatch(GUEST_IMAGES, key, { status }, { fieldManager, subresource: "status" });
+    fullNodes.clear();
+    await upload();
+    assert.deepEqual(lines, [
+      ...[`GuestImage debian-13 created, ${digest}`, "n1: failed: the disk is full", "n2: stored"],
+      ...["n1: stored", "n2: has it already"],
+    ]);
+    assert.deepEqual(received, [`n2 debian-13 ${digest}`, `n1 debian-13 ${digest}`]);
+    appendFileSync(file, "x");
+    await assert.rejects(upload(), /exists with another digest/);
+    await noSessions();
+  });
+});
+
+const binding = (user: string, kind: string, role: string) => `---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: ${user}-${role}, namespace: lab}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ${kind}, name: ${role}}
+subjects: [{kind: User, name: ${user}}]
+`;
+
+const role = (user: string, rule: string) => `---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: ${user}, namespace: lab}
+rules:
+  - {apiGroups: [quorate.dev], resources: [consolesessions], verbs: [create, delete]}
+  - {apiGroups: [quorate.dev], verbs: [create], ${rule}}
+${binding(user, "Role", user)}${binding(user, "ClusterRole", "quorate-view")}`;
+
+const OBJECTS = `
+apiVersion: v1
+kind: Namespace
+metadata: {name: lab}
+---
+apiVersion: quorate.dev/v1alpha1
+kind: Guest
+metadata: {name: web1, namespace: lab}
+spec:
+  resources: {cpu: 1, memory: 96Mi}
+  machine: {driver: QEMU, image: tiny}
+  volumes: [{name: root, storageName: tank, size: 64Mi}]
+${binding("ada", "ClusterRole", "quorate-admin")}
+${binding("carla", "ClusterRole", "quorate-console")}
+${binding("otto", "ClusterRole", "quorate-operator")}
+${role("vera", "resources: [guests/console], resourceNames: [db1]")}
+${role("uma", "resources: [guestimages]")}
+`;

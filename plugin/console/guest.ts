@@ -1,0 +1,68 @@
+import type { Duplex } from "node:stream";
+import { GUESTS } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { notFound } from "../failures.ts";
+import { openSession, type Place } from "./session.ts";
+
+const AGAIN_MS = 1_000;
+/** While another user has the console, each attempt costs a whole session. */
+const REFUSED_AGAIN_MS = 3_000;
+
+export interface GuestWish {
+  readonly name: string;
+  readonly type: "Serial" | "VNC" | "Log";
+  readonly follow?: boolean;
+}
+
+/** Opens a session on the guest's present node. @throws QuorateError */
+export async function openGuest(place: Place, { name, ...wish }: GuestWish): Promise<{ tunnel: Duplex; node: string }> {
+  const { client, namespace, signal } = place;
+  const guest = await client.get(GUESTS, { namespace, name }, { signal });
+  if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
+  if (guest.spec.machine === undefined)
+    throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines have one`);
+  const { nodeName: node, state = "Unknown" } = guest.status ?? {};
+  if (node === undefined || (wish.type !== "Log" && ["Stopped", "Unknown"].includes(state)))
+    throw new QuorateError(
+      "NotStarted",
+      `guest "${name}" does not run (its state is ${state}); see: kubectl quorate why ${name} -n ${namespace}`,
+    );
+  return { tunnel: await openSession(place, { ...wish, targetName: name, nodeName: node }), node };
+}
+
+/**
+ * Opens a session, and another whenever one ends, wherever the guest is then. It ends when the signal aborts. It throws if the first session cannot be
+ * opened, unless `wait` is set, and if the guest is deleted or the user has lost the right.
+ * @param use resolves or throws when the tunnel has ended
+ * @param tell gets a line for people at each change
+ */
+export async function stayConnected(
+  place: Place,
+  wish: GuestWish,
+  { use, tell, wait }: { use: (tunnel: Duplex) => Promise<void>; tell: (line: string) => void; wait: boolean },
+): Promise<void> {
+  const { clock, signal } = place;
+  let isPatient = wait;
+  let told = "";
+  const tellOnce = (line: string) => {
+    if (line !== told) tell(line);
+    told = line;
+  };
+  while (!signal.aborted) {
+    let pauseMs = AGAIN_MS;
+    try {
+      const { tunnel, node } = await openGuest(place, wish);
+      isPatient = true;
+      tellOnce(`connected to ${wish.name} on ${node}`);
+      await use(tunnel).finally(() => tunnel.destroy());
+      if (!signal.aborted) tellOnce("disconnected; reconnecting");
+    } catch (error) {
+      if (signal.aborted) return;
+      const failure = classify(error);
+      if (!isPatient || (failure.class !== "transient" && failure.reason !== "NotStarted")) throw error;
+      tellOnce(`waiting: ${failure.message}`);
+      if (failure.reason === "Locked") pauseMs = REFUSED_AGAIN_MS;
+    }
+    await clock.sleep(pauseMs, signal).catch(() => {});
+  }
+}

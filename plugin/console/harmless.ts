@@ -1,0 +1,26 @@
+// biome-ignore-all lint/suspicious/noControlCharactersInRegex: they are what is looked for
+
+/** Colours, cursor movements and the like (CSI), of which boot messages are full. */
+const SEQUENCE = /\x1b\[[0-?]{0,64}[ -/]{0,4}[@-~]/g;
+const UNFINISHED = /(\x1b(\[[0-?]{0,64}[ -/]{0,4})?|\r{1,8})$/;
+/** All control characters but tab and newline, and those that reverse the direction of text. */
+const CONTROL = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+
+/** Text that cannot command a terminal, nor overwrite what is on it. Common sequences are dropped, and other control characters are spelled out. */
+export function harmless(text: string): string {
+  return text
+    .replace(SEQUENCE, "")
+    .replace(/\r{1,8}\n?/g, "\n")
+    .replace(CONTROL, (character) => `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`);
+}
+
+/** The same for bytes that come in pieces. Call it without a piece at the end. */
+export function harmlessPieces(): (piece?: Uint8Array) => string {
+  const decoder = new TextDecoder();
+  let held = "";
+  return (piece) => {
+    const text = held + decoder.decode(piece, { stream: piece !== undefined });
+    held = piece === undefined ? "" : (UNFINISHED.exec(text.slice(-80))?.[0] ?? "");
+    return harmless(text.slice(0, text.length - held.length));
+  };
+}

@@ -1,0 +1,43 @@
+import { once } from "node:events";
+import type { Duplex } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { QuorateError } from "../../lib/errors.ts";
+import { newInLog, readBytes, readMessage } from "../../relay/index.ts";
+import { openGuest, stayConnected } from "./guest.ts";
+import { harmless, harmlessPieces } from "./harmless.ts";
+import type { Place } from "./session.ts";
+
+/** More than any host keeps. */
+const MAX_LOG_BYTES = 4 * 1024 * 1024;
+
+/** Prints what the serial console of a guest has printed on its present node. Also a pipe gets harmless text: it often ends on a terminal. */
+export async function printLog(place: Place, name: string, { follow, raw }: { follow: boolean; raw: boolean }) {
+  const text = harmlessPieces();
+  const print = async (piece?: Buffer) => {
+    if (!process.stdout.write(raw ? (piece ?? "") : text(piece))) await once(process.stdout, "drain");
+  };
+  if (!follow) {
+    const { tunnel } = await openGuest(place, { name, type: "Log" });
+    await print(await nextPiece(tunnel).finally(() => tunnel.destroy()));
+    return print();
+  }
+  let seen: Buffer = Buffer.alloc(0);
+  const use = async (tunnel: Duplex) => {
+    // Each session begins with the whole log.
+    const log = await nextPiece(tunnel);
+    await print(newInLog(seen, log));
+    for (seen = log; ; ) {
+      const piece = await nextPiece(tunnel);
+      seen = Buffer.concat([seen, piece]).subarray(-MAX_LOG_BYTES);
+      await print(piece);
+    }
+  };
+  const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
+  await stayConnected(place, { name, type: "Log", follow }, { use, tell, wait: false });
+}
+
+async function nextPiece(tunnel: Duplex): Promise<Buffer> {
+  const bytes = await readMessage(tunnel);
+  if (bytes > MAX_LOG_BYTES) throw new QuorateError("ProtocolError", `the agent announces a log of ${bytes} bytes`);
+  return buffer(readBytes(tunnel, bytes));
+}

@@ -1,0 +1,79 @@
+import type { Duplex } from "node:stream";
+import { stayConnected } from "./guest.ts";
+import { harmless } from "./harmless.ts";
+import type { Place } from "./session.ts";
+
+/** Ctrl-], as in telnet and virsh. */
+const ESCAPE = 0x1d;
+const CTRL_C = 0x03;
+
+export interface SerialOptions {
+  readonly wait: boolean;
+  /** After the end of piped input: how long the guest must be silent before the command ends, in milliseconds. */
+  readonly idleTimeout: number;
+}
+
+/** Connects standard input and output to the serial console of a guest. */
+export async function serialConsole(place: Omit<Place, "signal">, name: string, options: SerialOptions): Promise<void> {
+  const { stdin, stdout, stderr } = process;
+  const leave = new AbortController();
+  const attach = stdin.isTTY ? fromTerminal(leave) : fromPipe(leave, options.idleTimeout);
+  const tell = (line: string) => stderr.write(`${stderr.isTTY ? "\r\n" : ""}[${harmless(line)}]\n`);
+  const use = async (tunnel: Duplex) => {
+    tunnel.pipe(stdout, { end: false });
+    await attach(tunnel);
+  };
+  if (stdin.isTTY) stderr.write("Leave with Ctrl-]. Press Enter for a prompt.");
+  try {
+    await stayConnected(
+      { ...place, signal: leave.signal },
+      { name, type: "Serial" },
+      { use, tell, wait: options.wait },
+    );
+  } finally {
+    if (stdin.isTTY) {
+      stdin.setRawMode(false);
+      stderr.write("\n");
+    }
+    stdin.destroy();
+  }
+}
+
+type Attach = (tunnel: Duplex) => Promise<unknown>;
+
+/** Keys that are pressed between two connections are dropped: they were meant for a prompt that is gone. */
+function fromTerminal(leave: AbortController): Attach {
+  let current: Duplex | undefined;
+  process.stdin.setRawMode(true).on("end", () => leave.abort());
+  process.stdin.on("data", (keys: Buffer) => {
+    const isConnected = current?.writable === true;
+    if (keys.includes(ESCAPE) || (!isConnected && keys.includes(CTRL_C))) leave.abort();
+    else if (isConnected) current?.write(keys);
+  });
+  return (tunnel) => {
+    current = tunnel;
+    return closed(tunnel);
+  };
+}
+
+/** Input waits for a connection. After its end the answer is awaited, until the guest is silent or the connection closes. */
+function fromPipe(leave: AbortController, idleMs: number): Attach {
+  const { stdin } = process;
+  return async (tunnel) => {
+    let idle: NodeJS.Timeout | undefined;
+    const awaitSilence = () => {
+      idle = setTimeout(() => (tunnel.isPaused() ? idle?.refresh() : leave.abort()), idleMs);
+    };
+    tunnel.on("data", () => idle?.refresh());
+    if (stdin.readableEnded) awaitSilence();
+    stdin.once("end", awaitSilence).pipe(tunnel, { end: false });
+    await closed(tunnel);
+    stdin.off("end", awaitSilence).unpipe(tunnel);
+    clearTimeout(idle);
+    if (stdin.readableEnded) leave.abort();
+  };
+}
+
+function closed(tunnel: Duplex): Promise<unknown> {
+  return new Promise((resolve) => (tunnel.destroyed ? resolve(undefined) : tunnel.once("close", resolve)));
+}

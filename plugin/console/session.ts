@@ -1,0 +1,70 @@
+import { randomBytes } from "node:crypto";
+import type { Duplex } from "node:stream";
+import { CONSOLE_SESSIONS, type ConsoleSessionSpec, findCondition } from "../../crds/index.ts";
+import { ForbiddenError, type KubeClient, type ObjectKey } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { connectByRelay, readMessage, sessionKey } from "../../relay/index.ts";
+
+const LOOK_EVERY_MS = 150;
+/** Longer than an agent tries to reach the relay. */
+const ANSWER_MS = 20_000;
+/** Reasons of a refusal for which another session may succeed. */
+const PASSING = ["NetworkUnreachable", "ClusterNotFound", "ConnectionLost"];
+
+export interface Place {
+  readonly client: KubeClient;
+  readonly namespace: string;
+  readonly clock: Clock;
+  /** Ends the session, also once it is open. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Creates a ConsoleSession and connects to the agent that answers it. The agent deletes the object when the caller destroys the stream.
+ * @throws QuorateError of the API server, the relay or the agent
+ */
+export async function openSession(place: Place, wish: Omit<ConsoleSessionSpec, "user" | "publicKey">): Promise<Duplex> {
+  const { client, namespace, signal } = place;
+  const { publicKey, secretWith } = sessionKey();
+  const metadata = { namespace, name: `${wish.type.toLowerCase()}-${randomBytes(5).toString("hex")}` };
+  const spec = { ...wish, user: await client.userName({ signal }), publicKey };
+  await client.create(CONSOLE_SESSIONS, { metadata, spec }, { fieldManager: "kubectl-quorate" }).catch((error) => {
+    if (!(error instanceof ForbiddenError) || error.reason !== "Forbidden") throw error;
+    const role = wish.type === "Upload" ? "quorate-admin" : "quorate-console";
+    const remedy = `kubectl create rolebinding NAME -n ${namespace} --clusterrole=${role} --user=${spec.user}`;
+    throw new QuorateError("Forbidden", `${error.message}\nAn administrator can allow it: ${remedy}`);
+  });
+  let tunnel: Duplex | undefined;
+  try {
+    const { agentKey, relayNamespace } = await answerTo(place, metadata, wish.nodeName);
+    tunnel = await connectByRelay({ client, relayNamespace, secret: secretWith(agentKey), signal });
+    await readMessage(tunnel);
+    return tunnel;
+  } catch (error) {
+    tunnel?.destroy();
+    // If this fails, the agent or the controllers delete it.
+    await client.delete(CONSOLE_SESSIONS, metadata).catch(() => {});
+    throw error;
+  }
+}
+
+async function answerTo({ client, clock, signal }: Place, key: ObjectKey, node: string) {
+  for (const endMs = clock.elapsedMs() + ANSWER_MS; clock.elapsedMs() < endMs; ) {
+    await clock.sleep(LOOK_EVERY_MS, signal);
+    const session = await client.get(CONSOLE_SESSIONS, key, { signal });
+    if (session === undefined) throw new QuorateError("ConnectionLost", `ConsoleSession "${key.name}" was deleted`);
+    const { publicKey: agentKey, relayNamespace } = session.status ?? {};
+    if (agentKey !== undefined && relayNamespace !== undefined) return { agentKey, relayNamespace };
+    const { reason, message } = findCondition(session, "Ready") ?? {};
+    if (reason !== undefined)
+      throw new QuorateError(
+        { class: PASSING.includes(reason) ? "transient" : "environment", reason },
+        `the agent of node "${node}": ${message}`,
+      );
+  }
+  throw new QuorateError(
+    "NoAnswer",
+    `the agent of node "${node}" does not answer; check that it runs, and in this release: kubectl quorate status -n ${key.namespace}`,
+  );
+}

@@ -1,0 +1,143 @@
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+import { basename } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { CLUSTER_NODES, GUEST_IMAGES, type GuestImage } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { readMessage, sendMessage } from "../../relay/index.ts";
+import { harmless, openSession, type Place } from "../console/index.ts";
+import { notFound, usageError } from "../failures.ts";
+import type { Printer } from "../printer.ts";
+
+const ENDINGS = /(\.(qcow2?|raw|img|vmdk|vhdx|iso))?(\.(xz|gz|zstd?))?$/;
+
+export interface UploadOptions {
+  readonly name?: string;
+  readonly node?: readonly string[];
+}
+
+interface Upload {
+  readonly file: string;
+  readonly bytes: number;
+  readonly name: string;
+}
+
+/** Creates the GuestImage unless it exists, and sends the file to each node that lacks it. A node that fails does not hold up the others. */
+export async function uploadImage(place: Place, file: string, options: UploadOptions, printer: Printer): Promise<void> {
+  const upload = { file, bytes: await sizeOf(file), name: options.name ?? nameOf(file) };
+  const nodes = await nodesOf(place, options.node);
+  const image = await declare(place, upload, printer);
+  const failed: string[] = [];
+  for (const node of nodes) {
+    if (hasImage(image, node)) {
+      printer.line(`${node}: has it already`);
+      continue;
+    }
+    try {
+      await send(place, upload, node, printer);
+      printer.line(`${node}: stored`);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.reason === "Forbidden") throw error;
+      printer.line(`${node}: failed: ${harmless(error.message)}`);
+      failed.push(node);
+    }
+  }
+  if (failed.length > 0)
+    throw new QuorateError(
+      "NotAllDone",
+      `GuestImage "${upload.name}" is missing on ${failed.join(", ")}; remove the cause and run the command again`,
+    );
+}
+
+/** `Debian_13.qcow2.xz` gives `debian-13`. */
+export function nameOf(file: string): string {
+  const words = basename(file)
+    .toLowerCase()
+    .replace(ENDINGS, "")
+    .match(/[a-z0-9]+/g);
+  const name = words?.join("-") ?? "";
+  if (name === "" || name.length > 63)
+    throw usageError(`no name of a GuestImage can be made of "${file}"; give --name`);
+  return name;
+}
+
+async function sizeOf(file: string): Promise<number> {
+  const stats = await stat(file).catch((cause: Error) => {
+    throw new QuorateError("NoSuchFile", `${file} cannot be read: ${cause.message}`, { cause });
+  });
+  if (stats.isFile() && stats.size > 0) return stats.size;
+  throw new QuorateError("NoSuchFile", `${file} is empty or no regular file; give the file of an image`);
+}
+
+async function nodesOf({ client, namespace }: Place, wanted: readonly string[] | undefined): Promise<string[]> {
+  const nodes = (await client.list(CLUSTER_NODES, { namespace })).items.map(({ metadata }) => metadata.name);
+  const unknown = wanted?.find((node) => !nodes.includes(node));
+  if (unknown !== undefined) throw notFound("ClusterNode", "clusternodes", unknown, namespace);
+  if (nodes.length > 0) return nodes.filter((node) => wanted?.includes(node) ?? true);
+  throw new QuorateError("NothingSelected", `namespace "${namespace}" has no ClusterNode; name your cluster with -n`);
+}
+
+async function declare({ client, namespace }: Place, upload: Upload, printer: Printer): Promise<GuestImage> {
+  const { file, name } = upload;
+  const present = await client.get(GUEST_IMAGES, { namespace, name });
+  const taken = (why: string) =>
+    new QuorateError("NameTaken", `GuestImage "${name}" exists ${why}; give another --name, or delete it first`);
+  if (present?.spec.url !== undefined) throw taken("and is downloaded from a URL");
+  const algorithm = present?.spec.digest?.startsWith("sha512:") === true ? "sha512" : "sha256";
+  const hash = createHash(algorithm);
+  for await (const chunk of read(upload, (percent) => printer.progress(`reading ${file}: ${percent}%`)))
+    hash.update(chunk);
+  const digest = `${algorithm}:${hash.digest("hex")}`;
+  if (present !== undefined) {
+    if (present.spec.digest?.toLowerCase() !== digest) throw taken(`with another digest than that of ${file}`);
+    return present;
+  }
+  const image = { metadata: { namespace, name }, spec: { digest } };
+  const created = await client.create(GUEST_IMAGES, image, { fieldManager: "kubectl-quorate" });
+  printer.line(`GuestImage ${name} created, ${digest}`);
+  return created;
+}
+
+function hasImage({ metadata, status }: GuestImage, node: string): boolean {
+  const entry = status?.nodes?.find(({ name }) => name === node);
+  return entry?.state === "Ready" && entry.observedGeneration === metadata.generation;
+}
+
+async function send(place: Place, upload: Upload, node: string, printer: Printer): Promise<void> {
+  const tunnel = await openSession(place, { type: "Upload", targetName: upload.name, nodeName: node });
+  const show = (percent: number) => printer.progress(`${node}: ${percent < 100 ? `${percent}%` : "converting"}`);
+  try {
+    sendMessage(tunnel, { bytes: upload.bytes });
+    // The agent may refuse at any time. A broken tunnel is told by the reader.
+    const answered = readMessage(tunnel);
+    const sent = pipeline(read(upload, show), tunnel, { end: false }).catch((error: unknown) => {
+      if (error instanceof QuorateError) throw error;
+    });
+    await Promise.race([answered, sent.then(() => answered)]);
+  } finally {
+    tunnel.destroy();
+  }
+}
+
+/** @param onProgress called when the percentage changes */
+async function* read({ file, bytes }: Upload, onProgress: (percent: number) => void): AsyncGenerator<Buffer> {
+  let done = 0;
+  const percent = () => Math.floor((100 * done) / bytes);
+  const chunks = createReadStream(file, { end: bytes - 1 })[Symbol.asyncIterator]();
+  try {
+    while (done < bytes) {
+      const { value } = await chunks.next().catch((cause: unknown) => {
+        throw new QuorateError("FileNotReadable", `${file}: ${classify(cause).message}`, { cause });
+      });
+      if (value === undefined)
+        throw new QuorateError("FileNotReadable", `${file} has shrunk; wait until it is complete`);
+      const before = percent();
+      done += value.length;
+      yield value;
+      if (percent() > before) onProgress(percent());
+    }
+  } finally {
+    await chunks.return?.();
+  }
+}
