@@ -15,6 +15,9 @@ spec:
     image: tiny
     kernel: tiny-vmlinux
     initrd: tiny-initrd
+    networks:
+      - name: lan
+        bridge: br0
   volumes:
     - name: root
       storageName: tank

@@ -14,6 +14,9 @@ spec:
     image: tiny
     kernel: tiny-vmlinux
     initrd: tiny-initrd
+    networks:
+      - name: lan
+        bridge: br0
   volumes:
     - name: root
       storageName: tank

@@ -1,0 +1,102 @@
+/** What the schema cannot know: whether this cluster can have the machine. Pure. */
+import {
+  bytesOf,
+  type Cluster,
+  type ClusterNode,
+  type ClusterStorage,
+  type GuestImage,
+  type HAPolicy,
+  isSelected,
+  type ReplicationPolicy,
+} from "../../crds/index.ts";
+import { bytes } from "../age.ts";
+import { usageError } from "../failures.ts";
+import { GUEST_LABEL, type Request } from "./objects.ts";
+
+export interface Surroundings {
+  readonly cluster: Cluster;
+  readonly nodes: readonly ClusterNode[];
+  readonly images: readonly GuestImage[];
+  readonly haPolicies: readonly HAPolicy[];
+  readonly replicationPolicies: readonly ReplicationPolicy[];
+}
+
+export interface Verdict {
+  readonly storageName: string;
+  /** HA starts it, by --ha or by a policy. */
+  readonly starts: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** @throws QuorateError Usage */
+export function check(request: Request, around: Surroundings): Verdict {
+  const { name, node, copies } = request;
+  const storage = storageOf(request, around.cluster.spec.storages ?? []);
+  const nodes = namesOf(around.nodes).filter((each) => storage.nodeNames?.includes(each) !== false);
+  if (node !== undefined && !nodes.includes(node))
+    throw usageError(`--node ${node} is no node with storage "${storage.name}"; ${choices(nodes)}`);
+  checkImage(request, around.images);
+  checkBridge(request, around.nodes);
+  const selectsIt = ({ spec }: HAPolicy | ReplicationPolicy) =>
+    isSelected(spec.guestSelector, { metadata: { labels: { [GUEST_LABEL]: name } } });
+  const policy = around.replicationPolicies.find(selectsIt)?.metadata.name;
+  if (copies > 0 && storage.type === "Directory")
+    throw usageError(`storage "${storage.name}" is a Directory, which is not replicated; leave out --copies`);
+  if (copies > 0 && copies >= nodes.length)
+    throw usageError(
+      `--copies ${copies} needs ${copies + 1} nodes with storage "${storage.name}", and the cluster has ${nodes.length}`,
+    );
+  // One of the guest's own name is reported as an object that exists.
+  if (copies > 0 && policy !== undefined && policy !== name)
+    throw usageError(`ReplicationPolicy "${policy}" selects ${name} and decides on its copies; leave out --copies`);
+  const starts = request.ha === true || around.haPolicies.some(selectsIt);
+  const hasLogin = request.sshKeys.length > 0 || request.password !== undefined || request.userData !== undefined;
+  const isStuck = starts && copies === 0 && policy === undefined && storage.shared !== true;
+  const warnings = [
+    ...(isStuck ? [`${name} has no copy, so it cannot fail over; --copies 1 makes one`] : []),
+    ...(hasLogin ? [] : ["a cloud image lets nobody log in without --ssh-key, --password-stdin or --user-data"]),
+  ];
+  return { storageName: storage.name, starts, warnings };
+}
+
+function storageOf({ storage }: Request, storages: readonly ClusterStorage[]): ClusterStorage {
+  const [found, other] = storages.filter(({ name }) => storage === undefined || name === storage);
+  if (found !== undefined && other === undefined) return found;
+  if (storages.length === 0) throw usageError("the Cluster has no storage for the disk; add one to spec.storages");
+  const problem = storage === undefined ? "--storage is missing" : `the Cluster has no storage "${storage}"`;
+  throw usageError(`${problem}; ${choices(storages.map(({ name }) => name))}`);
+}
+
+function checkImage({ image, disk, namespace }: Request, images: readonly GuestImage[]): void {
+  if (image === undefined) return;
+  const found = images.find(({ metadata }) => metadata.name === image);
+  if (found === undefined) {
+    const others = images.length === 0 ? "apply one (docs/guests.md)" : choices(namesOf(images));
+    throw usageError(
+      `namespace "${namespace}" has no GuestImage "${image}"; ${others}, or name a file on the hosts with --image-file`,
+    );
+  }
+  const current = found.status?.nodes?.filter((each) => each.observedGeneration === found.metadata.generation);
+  const size = Math.max(0, ...(current ?? []).map(({ sizeBytes = 0 }) => sizeBytes));
+  if (size > bytesOf(disk))
+    throw usageError(
+      `--disk ${disk} is smaller than image "${image}" (${bytes(size)}); give at least ${Math.ceil(size / 2 ** 30)}Gi`,
+    );
+}
+
+function checkBridge({ bridge }: Request, nodes: readonly ClusterNode[]): void {
+  // A node that has not reported yet may have it.
+  const mayHaveIt = ({ status }: ClusterNode) => status?.machines?.bridges?.includes(bridge ?? "") !== false;
+  if (bridge === undefined || nodes.length === 0 || nodes.some(mayHaveIt)) return;
+  const others = [...new Set(nodes.flatMap(({ status }) => status?.machines?.bridges ?? []))];
+  const remedy = others.length === 0 ? "" : `, or ${choices(others)}`;
+  throw usageError(`no node has a bridge "${bridge}"; create it on the hosts${remedy}`);
+}
+
+function namesOf(objects: readonly { metadata: { name: string } }[]): string[] {
+  return objects.map(({ metadata }) => metadata.name);
+}
+
+function choices(names: readonly string[]): string {
+  return names.length === 0 ? "there is none" : `choose ${names.join(" or ")}`;
+}

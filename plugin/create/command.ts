@@ -1,0 +1,159 @@
+import { createReadStream } from "node:fs";
+import { createInterface } from "node:readline/promises";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { dump } from "js-yaml";
+import type { Guest } from "../../crds/index.ts";
+import { clock, type Format, formatOption, print, tellProblem, withConnection } from "../command-line.ts";
+import { type Connection, durationOf, objectName } from "../connection.ts";
+import { EXIT, usageError } from "../failures.ts";
+import { printerOn } from "../printer.ts";
+import { check } from "./checks.ts";
+import { createAll, howToDelete, surroundingsOf, validate } from "./create.ts";
+import { follow } from "./follow.ts";
+import { passwordOf, readText, sshKeysOf, userDataOf } from "./input-files.ts";
+import { type NewObject, objectsOf, type Request } from "./objects.ts";
+
+interface Flags extends Omit<Request, "namespace" | "name" | "sshKeys" | "password">, Format {
+  readonly sshKey?: readonly string[];
+  readonly passwordStdin?: boolean;
+  readonly dryRun?: boolean;
+  readonly wait: boolean;
+  readonly timeout: number;
+}
+
+export function addCreating(top: Command): void {
+  top
+    .command("create")
+    .description("create a virtual machine")
+    .command("guest")
+    .description("create a virtual machine from an image, and follow it until it runs")
+    .argument("<name>", "name of the Guest", objectName)
+    .option("--image <name>", "the GuestImage that its disk is made from")
+    .addOption(new Option("--image-file <name>", "or a file in the image folder of the hosts").conflicts("image"))
+    .option("--cpu <count>", "CPUs", countOf, 1)
+    .option("--memory <size>", "memory", sizeOf, "1Gi")
+    .option("--disk <size>", "size of its disk", sizeOf, "10Gi")
+    .option("--storage <name>", "storage of the disk [the Cluster's only one]")
+    .option("--node <name>", "node to create it on [the least loaded one]")
+    .option("--bridge <name>", "bridge of the hosts that it is plugged into [no network]")
+    .option("--address <ip/prefix>", "static address, such as 192.0.2.10/24 [DHCP]")
+    .option("--gateway <ip>", "default gateway, with --address")
+    .option("--nameserver <ip>", "DNS server, with --address; can be repeated", repeated)
+    .option("--user <name>", "user that gets keys and password [the image's default user]")
+    .option("--ssh-key <file>", "file with public SSH keys; can be repeated", repeated)
+    .option("--password-stdin", "read a password for the console from standard input, into a Secret")
+    .option("--user-data <file>", "user data of cloud-init, into a Secret")
+    .option("--uefi", "boot by UEFI instead of BIOS")
+    .option("--secure-boot", "boot by UEFI with Secure Boot")
+    .option("--tpm", "add a TPM 2.0")
+    .option("--no-guest-agent", "the image has no QEMU guest agent")
+    .option("--ha", "put it under HA, which starts it and keeps it running")
+    .option("--copies <count>", "replicate its disk to so many other nodes", countOf, 0)
+    .option("--schedule <schedule>", "when to replicate, with --copies [*/15: every 15 minutes]")
+    .option("--dry-run", "check everything, and create nothing; with -o, print the objects")
+    .addOption(formatOption())
+    .option("--no-wait", "return as soon as the objects exist")
+    .addOption(new Option("--timeout <duration>", "longest wait").argParser(durationOf).default(30 * 60_000, "30m"))
+    .action(withConnection(createGuest));
+}
+
+async function createGuest({ client, namespace }: Connection, name: string, flags: Flags): Promise<void> {
+  const request = await requestOf(namespace, name, flags);
+  const { storageName, starts, warnings } = check(request, await surroundingsOf(client, namespace));
+  const objects = objectsOf(request, storageName);
+  await validate(client, objects);
+  for (const warning of warnings) tellProblem(`warning: ${warning}`);
+  if (flags.output !== undefined) return printObjects(objects, flags);
+  if (!flags.dryRun) await createAll(client, objects);
+  for (const { object } of objects)
+    print(`${object.kind} ${object.metadata.name} ${flags.dryRun ? "would be created" : "created"}\n`);
+  if (!starts) print(`${name} stays stopped: only HA starts guests. Use --ha, or apply an HAResource (docs/ha.md).\n`);
+  if (flags.dryRun || !flags.wait || !starts) return;
+
+  const whatNext = `The objects stay, and Quorate goes on with them.
+  see why:  kubectl quorate why ${name} -n ${namespace}
+  give up:  ${howToDelete(objects)}`;
+  const interrupted = () => {
+    print(`\n${whatNext}\n`);
+    process.exit(EXIT.interrupted);
+  };
+  const printer = printerOn(process.stdout);
+  process.once("SIGINT", interrupted);
+  try {
+    printer.line(summary(await follow(client, request, { printer, clock, timeoutMs: flags.timeout }), request));
+  } catch (error) {
+    printer.line(whatNext);
+    throw error;
+  } finally {
+    process.off("SIGINT", interrupted);
+  }
+}
+
+/** @throws QuorateError Usage */
+async function requestOf(namespace: string, name: string, flags: Flags): Promise<Request> {
+  const needs = (given: unknown, needed: unknown, message: string) => {
+    if (given !== undefined && !needed) throw usageError(message);
+  };
+  needs(
+    true,
+    flags.image ?? flags.imageFile,
+    `--image is missing; "kubectl get guestimages -n ${namespace}" lists them`,
+  );
+  needs(flags.address, flags.bridge, "--address needs a network; add --bridge");
+  needs(flags.gateway ?? flags.nameserver, flags.address, "--gateway and --nameserver go with --address");
+  needs(flags.schedule, flags.copies, "--schedule says when copies are made; add --copies");
+  needs(flags.output, flags.dryRun, "-o prints the objects instead of creating them; add --dry-run");
+  const fromFile = async <T>(flag: string, file: string, parse: (text: string, name: string) => T) =>
+    parse(await readText(createReadStream(file), `${flag} ${file}`), `${flag} ${file}`);
+  const keys = await Promise.all((flags.sshKey ?? []).map((file) => fromFile("--ssh-key", file, sshKeysOf)));
+  return {
+    ...flags,
+    ...{ namespace, name, sshKeys: [...new Set(keys.flat())] },
+    ...(flags.userData !== undefined && { userData: await fromFile("--user-data", flags.userData, userDataOf) }),
+    ...(flags.passwordStdin && { password: passwordOf(await readPassword()) }),
+  };
+}
+
+async function readPassword(): Promise<string> {
+  if (!process.stdin.isTTY) return readText(process.stdin, "standard input");
+  process.stderr.write("Password: ");
+  // Without an output, nothing is echoed.
+  const terminal = createInterface({ input: process.stdin, terminal: true });
+  terminal.once("SIGINT", () => process.exit(EXIT.interrupted));
+  try {
+    return await terminal.question("").catch(() => "");
+  } finally {
+    terminal.close();
+    process.stderr.write("\n");
+  }
+}
+
+function printObjects(objects: readonly NewObject[], { output }: Format): void {
+  const items = objects.map(({ object }) => object);
+  if (items.some(({ kind }) => kind === "Secret"))
+    tellProblem("warning: the Secret is printed in plain text; encrypt it, or keep it out of Git");
+  if (output === "json") print(`${JSON.stringify({ apiVersion: "v1", kind: "List", items }, undefined, 2)}\n`);
+  else print(items.map((item) => dump(item, { lineWidth: -1 })).join("---\n"));
+}
+
+function summary({ status }: Guest, { name, namespace, bridge }: Request): string {
+  const [address] = status?.addresses ?? [];
+  const unknown = "\nIts address is not known: that needs qemu-guest-agent in the machine, or a static address.";
+  const where = address === undefined ? `.${bridge === undefined ? "" : unknown}` : ` at ${address}`;
+  return `Its console: kubectl quorate console ${name} -n ${namespace}\n${name} runs on ${status?.nodeName}${where}`;
+}
+
+function repeated(value: string, before: readonly string[] = []): string[] {
+  return [...before, value];
+}
+
+function countOf(text: string): number {
+  if (/^\d{1,4}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("use a whole number.");
+}
+
+/** A bare number would be bytes, which nobody means. */
+function sizeOf(text: string): string {
+  if (/^\d{1,9}[MGT]i?$/.test(text)) return text;
+  throw new InvalidArgumentError("use a whole number with Mi, Gi or Ti, such as 2Gi.");
+}

@@ -1,0 +1,145 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { execa } from "execa";
+import { API_VERSION, GUESTS } from "../../crds/index.ts";
+import { KubeClient } from "../../kube/index.ts";
+import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type Clock, systemClock } from "../../lib/clock.ts";
+import { check } from "./checks.ts";
+import { createAll, surroundingsOf, validate } from "./create.ts";
+import { follow } from "./follow.ts";
+import { objectsOf, type Request } from "./objects.ts";
+
+const repository = join(import.meta.dirname, "../..");
+const namespace = "lab";
+const REQUEST: Request = {
+  ...{ namespace, name: "web1", image: "debian-13", cpu: 1, memory: "1Gi", disk: "10Gi", bridge: "br0" },
+  ...{ sshKeys: [], password: "secret", guestAgent: true, ha: true, copies: 1 },
+};
+
+describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false }, () => {
+  let controlPlane: ControlPlane;
+  let client: KubeClient;
+  const kubectl = async (args: string[], input = "") =>
+    (await controlPlane.kubectl([...args, "-n", namespace], { input })).stdout;
+  const put = (kind: string, name: string, spec: object) =>
+    kubectl(["apply", "-f", "-"], JSON.stringify({ apiVersion: API_VERSION, kind, metadata: { name }, spec }));
+  const setStatus = (object: string, status: object) =>
+    kubectl(["patch", object, "--subresource=status", "--type=merge", "-p", JSON.stringify({ status })]);
+  const made = async (name: string) => {
+    const kinds = "secrets,replicationpolicies,haresources,guests";
+    return (await kubectl(["get", kinds, "-l", `quorate.dev/guest=${name}`, "-o", "jsonpath={.items[*].kind}"])).trim();
+  };
+  const plugin = (flags: string) =>
+    execa(join(repository, "bin/kubectl-quorate"), ["create", "guest", "-n", namespace, ...flags.split(" ")], {
+      env: { KUBECONFIG: controlPlane.kubeconfig },
+      input: "secret\r\n",
+      reject: false,
+    });
+
+  before(async () => {
+    controlPlane = await startControlPlane();
+    client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
+    await controlPlane.kubectl(["apply", "--server-side", "-f", join(repository, "crds")]);
+    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await kubectl([
+      "apply",
+      ...["00-namespace", "cluster", "nodes"].map((file) => `-f=${repository}/examples/${file}.yaml`),
+    ]);
+    await put("GuestImage", "debian-13", { url: "http://192.0.2.1/a.qcow2", digest: `sha256:${"0".repeat(64)}` });
+  });
+  after(() => controlPlane?.stop());
+
+  it("--dry-run prints exactly the objects that it would create", async () => {
+    const flags = "web1 --image debian-13 --bridge br0 --secure-boot --tpm --password-stdin --ha --copies 1";
+    const printed = await plugin(`${flags} --dry-run -o yaml`);
+    assert.match(printed.stderr, /^warning: the Secret is printed in plain text/);
+    assert.equal(await made("web1"), "");
+    assert.equal((await plugin(`${flags} --no-wait`)).exitCode, 0);
+    assert.equal(await made("web1"), "Secret ReplicationPolicy HAResource Guest");
+    await kubectl(["diff", "--server-side", "-f", "-"], printed.stdout);
+    assert.equal(await kubectl(["get", "secret/web1-cloud-init", "-o", "jsonpath={.data.password}"]), btoa("secret"));
+    const { machine, volumes } = (await client.get(GUESTS, { namespace, name: "web1" }))?.spec ?? {};
+    assert.deepEqual([machine?.firmware, machine?.tpm, volumes?.[0]?.storageName], ["UEFI", "Enabled", "tank"]);
+  });
+
+  it("what the server refuses leaves nothing behind", async () => {
+    const { stderr, exitCode } = await plugin(
+      "db1 --image debian-13 --bridge br0 --address 192.0.2.1 --password-stdin --ha",
+    );
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /not an address with a prefix length/);
+    await assert.rejects(validate(client, objectsOf(REQUEST, "tank")), /Guest "web1" exists; choose another name/);
+    // Somebody takes the name between the check and the creation.
+    await put("Guest", "db1", { service: { unit: "db.service" } });
+    await assert.rejects(createAll(client, objectsOf({ ...REQUEST, name: "db1" }, "tank")), /nothing was created/);
+    assert.equal(await made("db1"), "");
+  });
+
+  it("refuses what this cluster cannot do, and names the choices", async () => {
+    for (const node of ["n1", "n2", "n3"])
+      await setStatus(`clusternode/${node}`, { machines: { architecture: "x86_64", bridges: ["br0"] } });
+    const nodes = [{ name: "n2", observedGeneration: 1, state: "Ready", sizeBytes: 3 * 2 ** 30 }];
+    await setStatus("guestimage/debian-13", { nodes });
+    await put("ReplicationPolicy", "all", { guestSelector: {} });
+    const around = await surroundingsOf(client, namespace);
+    const refusals: [Partial<Request>, RegExp][] = [
+      [{ image: "debian13" }, /no GuestImage "debian13"; choose debian-13/],
+      [{ storage: "pool" }, /no storage "pool"; choose tank/],
+      [{ node: "n4" }, /choose n1 or n2 or n3/],
+      [{ bridge: "vmbr0" }, /no node has a bridge "vmbr0"; create it on the hosts, or choose br0/],
+      [{ disk: "2Gi" }, /give at least 3Gi/],
+      [{ copies: 3 }, /needs 4 nodes/],
+      [{ name: "web2" }, /ReplicationPolicy "all" selects web2/],
+    ];
+    for (const [change, message] of refusals) assert.throws(() => check({ ...REQUEST, ...change }, around), message);
+    await assert.rejects(surroundingsOf(client, "default"), /has no Cluster/);
+  });
+
+  /** Follows web1. Between two looks, the next of these changes happens, and a minute passes. */
+  async function followed(...changes: (() => Promise<unknown>)[]) {
+    const lines: string[] = [];
+    let nowMs = 0;
+    const sleep = async () => {
+      nowMs += 60_000;
+      await changes.shift()?.();
+    };
+    const clock: Clock = { ...systemClock, elapsedMs: () => nowMs, sleep };
+    const printer = { line: (text: string) => lines.push(text.slice(7)), progress: () => {} };
+    const guest = await follow(client, REQUEST, { printer, clock, timeoutMs: 3_600_000 });
+    return { lines, addresses: guest.status?.addresses };
+  }
+
+  it("follows the machine to its address, or to the cause of its failure", async () => {
+    const image = (state: string, message: string) =>
+      setStatus("guestimage/debian-13", { nodes: [{ name: "n1", observedGeneration: 1, state, message }] });
+    await assert.rejects(followed(), /is not ready after 2m: node: being chosen/);
+    await setStatus("guest/web1", { nodeName: "n1" });
+    await assert.rejects(
+      followed(() => image("Failed", "wrong digest")),
+      /image: debian-13: wrong digest/,
+    );
+    await image("Ready", "");
+    await assert.rejects(
+      followed(() => setStatus("haresource/web1", { state: "Error", message: "no br0" })),
+      /start: no br0/,
+    );
+    await setStatus("haresource/web1", { state: "Started" });
+    const silent = await followed(
+      () => setStatus("guest/web1", { state: "Running" }),
+      () => put("ReplicationJob", "web1.n2", { guestName: "web1", targetNodeName: "n2" }),
+      () => setStatus("replicationjob/web1.n2", { lastSyncTime: "2030-01-01T00:00:00Z" }),
+    );
+    const lines = [
+      "node     n1",
+      "image    debian-13",
+      "disks    root, 10Gi on tank",
+      "start    on n1",
+      "copies   on n2",
+    ];
+    assert.deepEqual(silent, { lines, addresses: undefined });
+    const answered = await followed(() => setStatus("guest/web1", { addresses: ["192.0.2.7"] }));
+    assert.deepEqual(answered, { lines: [...lines, "address  192.0.2.7"], addresses: ["192.0.2.7"] });
+  });
+});

@@ -1,0 +1,72 @@
+/** Reads the cluster, and creates all objects of a machine or none. */
+import { byAge, CLUSTER_NODES, CLUSTERS, GUEST_IMAGES, HA_POLICIES, REPLICATION_POLICIES } from "../../crds/index.ts";
+import { ConflictError, ForbiddenError, type KubeApi, type KubeObject, type ResourceType, UnreachableError } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Surroundings } from "./checks.ts";
+import { GUEST_LABEL, type NewObject } from "./objects.ts";
+
+const FIELD_MANAGER = "kubectl-quorate";
+
+/** @throws QuorateError NoCluster */
+export async function surroundingsOf(client: Pick<KubeApi, "list">, namespace: string): Promise<Surroundings> {
+  const all = async <T extends KubeObject>(type: ResourceType<T>) => (await client.list(type, { namespace })).items;
+  const [clusters, nodes, images, haPolicies, replicationPolicies] = await Promise.all([
+    all(CLUSTERS),
+    all(CLUSTER_NODES),
+    all(GUEST_IMAGES),
+    all(HA_POLICIES),
+    all(REPLICATION_POLICIES),
+  ]);
+  const [cluster] = clusters.sort(byAge);
+  if (cluster !== undefined) return { cluster, nodes, images, haPolicies, replicationPolicies };
+  const remedy = "name its namespace with -n, or create one (docs/cluster.md)";
+  throw new QuorateError("NoCluster", `namespace "${namespace}" has no Cluster; ${remedy}`);
+}
+
+/** Asks the API server whether it would take each object. @throws QuorateError with its refusal */
+export async function validate(client: Pick<KubeApi, "create">, objects: readonly NewObject[]): Promise<void> {
+  // The Guest first: its refusal says the most.
+  for (const { type, object } of objects.toReversed()) {
+    await client.create(type, object, { fieldManager: FIELD_MANAGER, dryRun: true }).catch((error: unknown) => {
+      const { name, namespace } = object.metadata;
+      if (error instanceof ConflictError) {
+        const remedy = `choose another name, or delete it: kubectl delete ${type.plural} ${name} -n ${namespace}`;
+        throw new QuorateError("NameTaken", `${type.kind} "${name}" exists; ${remedy}`);
+      }
+      if (!(error instanceof ForbiddenError) || type.kind !== "Secret") throw error;
+      const remedy = "--password-stdin and --user-data need the right to create Secrets, which no role of Quorate has";
+      throw new QuorateError("Forbidden", `${error.message}; ${remedy}`);
+    });
+  }
+}
+
+/** If the server refuses one, those before it are deleted again. */
+export async function createAll(
+  client: Pick<KubeApi, "create" | "delete">,
+  objects: readonly NewObject[],
+): Promise<void> {
+  const made: NewObject[] = [];
+  for (const { type, object } of objects) {
+    try {
+      made.push({ type, object: await client.create(type, object, { fieldManager: FIELD_MANAGER }) });
+    } catch (error) {
+      const failure = classify(error);
+      // Without an answer the object may exist, and would need the others.
+      const isUndone = !(error instanceof UnreachableError) && (await deleteAll(client, made));
+      const left = isUndone ? "nothing was created" : `some objects may exist; remove them: ${howToDelete(objects)}`;
+      throw new QuorateError(failure, `${failure.message}; ${left}`, { cause: error });
+    }
+  }
+}
+
+async function deleteAll(client: Pick<KubeApi, "delete">, made: readonly NewObject[]): Promise<boolean> {
+  const results = await Promise.allSettled(
+    made.map(({ type, object: { metadata } }) => client.delete(type, metadata, { uid: metadata.uid ?? "" })),
+  );
+  return results.every(({ status }) => status === "fulfilled");
+}
+
+export function howToDelete(objects: readonly NewObject[]): string {
+  const { name, namespace } = objects.at(-1)?.object.metadata ?? {};
+  return `kubectl delete ${objects.map(({ type }) => type.plural).join(",")} -l ${GUEST_LABEL}=${name} -n ${namespace}`;
+}

@@ -1,0 +1,2 @@
+/** `kubectl quorate create guest`: from an image to a machine that runs. */
+export { addCreating } from "./command.ts";

@@ -1,0 +1,92 @@
+/** Keys, user data and passwords as users save them. */
+import type { Readable } from "node:stream";
+import { loadAll } from "js-yaml";
+import { usageError } from "../failures.ts";
+
+const MAX_BYTES = 256 << 10;
+
+/**
+ * The text with LF as line end, from UTF-8 or from the UTF-16 that PowerShell writes.
+ * @param name what messages call the input
+ * @throws QuorateError Usage
+ */
+export async function readText(input: Readable, name: string): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  try {
+    for await (const chunk of input as AsyncIterable<Buffer>) {
+      chunks.push(chunk);
+      length += chunk.length;
+      if (length > MAX_BYTES) break;
+    }
+  } catch (error) {
+    throw usageError(`${name} cannot be read: ${(error as Error).message}`);
+  }
+  if (length > MAX_BYTES) throw usageError(`${name} is larger than ${MAX_BYTES >> 10} KiB; is it the right file?`);
+  const bytes = Buffer.concat(chunks);
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replace(/\r\n?/g, "\n");
+  } catch {
+    throw usageError(`${name} is not text; save it as UTF-8`);
+  }
+}
+
+/** The keys of a .pub file, of an authorized_keys file, or of PuTTY's export (RFC 4716), as lines of authorized_keys. @throws QuorateError Usage */
+export function sshKeysOf(text: string, name: string): string[] {
+  if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(text))
+    throw usageError(`${name} is a private key; give the public one, from the file that ends in .pub`);
+  const lines = text.replace(/---- BEGIN SSH2 PUBLIC KEY ----(.*?)---- END SSH2 PUBLIC KEY ----/gs, fromRfc4716);
+  const keys = lines.split("\n").flatMap((untrimmed, index) => {
+    const line = untrimmed.trim().replaceAll("\t", " ");
+    if (line === "" || line.startsWith("#")) return [];
+    const words = line.split(/ +/);
+    if (words.some((word, at) => at > 0 && keyType(word) === words[at - 1])) return [line];
+    throw usageError(
+      `${name}, line ${index + 1}: not a whole public SSH key; a key is one line, such as "ssh-ed25519 AAAAC3Nz... you@laptop"`,
+    );
+  });
+  if (keys.length === 0) throw usageError(`${name} has no key; ssh-keygen makes one`);
+  return keys;
+}
+
+function fromRfc4716(_block: string, body: string): string {
+  const lines = body.replaceAll("\\\n", "").split("\n");
+  const base64 = lines
+    .filter((line) => !line.includes(":"))
+    .join("")
+    .replace(/\s/g, "");
+  return `${keyType(base64)} ${base64}`;
+}
+
+/** A key is a row of fields with their lengths, and the first is its type (RFC 4253). Undefined for anything else, such as half a key. */
+function keyType(base64: string): string | undefined {
+  if (!/^AAAA[A-Za-z0-9+/]+=*$/.test(base64)) return undefined;
+  const blob = Buffer.from(base64, "base64");
+  let [end, fields] = [0, 0];
+  for (; end + 4 <= blob.length; fields++) end += 4 + blob.readUInt32BE(end);
+  return end === blob.length && fields > 1 ? blob.toString("latin1", 4, 4 + blob.readUInt32BE(0)) : undefined;
+}
+
+/** cloud-init ignores, without a word, what has no header that it knows or is no YAML. @throws QuorateError Usage */
+export function userDataOf(saved: string, name: string): string {
+  const text = saved.trimStart();
+  if (!/^(#cloud-|#!|#include|#part-handler|## template:|Content-Type:|MIME-Version:)/i.test(text))
+    throw usageError(`${name} is no user data of cloud-init; begin it with the line "#cloud-config", or "#!/bin/sh"`);
+  if (!/^#cloud-config\s/.test(text)) return text;
+  try {
+    // As in cloud-init, the last of two equal keys counts.
+    loadAll(saved, { json: true });
+  } catch (error) {
+    throw usageError(`${name} is not valid YAML: ${(error as Error).message.split("\n")[0]}`);
+  }
+  return text;
+}
+
+/** Blanks belong to a password; the end of the line does not. @throws QuorateError Usage */
+export function passwordOf(text: string): string {
+  const password = text.replace(/\n+$/, "");
+  if (password === "" || password.includes("\n"))
+    throw usageError("--password-stdin needs one line with the password on standard input");
+  return password;
+}
