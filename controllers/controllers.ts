@@ -3,6 +3,7 @@ import type { Clock } from "../lib/clock.ts";
 import type { Logger } from "../lib/log.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
+import { consoleController } from "./console/index.ts";
 import { guestsController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
@@ -41,6 +42,7 @@ export type ControllerName =
   | "policies"
   | "certificates"
   | "storages"
+  | "console"
   | "images";
 
 const ALL: readonly ControllerName[] = [
@@ -51,6 +53,7 @@ const ALL: readonly ControllerName[] = [
   "policies",
   "certificates",
   "storages",
+  "console",
   "images",
 ];
 
@@ -103,6 +106,7 @@ export class Controllers {
       ...(only.includes("images")
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),
+      ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
       ...(only.includes("ha") ? [runController(unattendedController(), parts)] : []),
       ...(only.includes("certificates")

@@ -5,9 +5,11 @@ import { clock, oneOf, print, tellProblem, withConnection } from "./command-line
 import { confirmOff } from "./confirm-off.ts";
 import { addConnectionFlags, type Connection, durationOf, objectName } from "./connection.ts";
 import { consent } from "./consent.ts";
+import { addConsoles } from "./console/command.ts";
 import { EXIT, failureOf, usageError } from "./failures.ts";
 import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
+import { addImages } from "./images/command.ts";
 import { createMigration, howToCancel, watchMigration } from "./migrate.ts";
 import { printerOn } from "./printer.ts";
 import { addRecoveryPoints } from "./recovery-point-commands.ts";
@@ -58,6 +60,8 @@ function program(): Command {
     addImporting,
     addReplication,
     addRecoveryPoints,
+    addConsoles,
+    addImages,
   ])
     add(top);
   return top;
