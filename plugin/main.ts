@@ -6,6 +6,7 @@ import { confirmOff } from "./confirm-off.ts";
 import { addConnectionFlags, type Connection, durationOf, objectName } from "./connection.ts";
 import { consent } from "./consent.ts";
 import { addConsoles } from "./console/command.ts";
+import { addCreating } from "./create/index.ts";
 import { EXIT, failureOf, usageError } from "./failures.ts";
 import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
@@ -49,6 +50,7 @@ function program(): Command {
   for (const add of [
     addViews,
     addFences,
+    addCreating,
     addStarting,
     addMoving,
     addGuarding,
