@@ -88,6 +88,7 @@ export class NodeAgent {
     await events.stop();
     await replication.close();
     await recoveryPoints.close();
+    await this.#parts.media.close();
     await corosync.stop();
     keeper.close();
     await caches.stop();
@@ -96,10 +97,12 @@ export class NodeAgent {
   /** @param withdrawn aborted when a shutdown of the host is cancelled */
   #startLoops(bootId: string, withdrawn: AbortController, signal: AbortSignal): Promise<void>[] {
     const { caches, corosync, drivers, fencing, keeper, load, membership, prechecks } = this.#parts;
-    const { machines, owner, qdevice, recoveryPoints, replication, report, shutdown, sleep } = this.#parts;
+    const { guests, health, media, machines, owner, qdevice, recoveryPoints, replication, report, shutdown, sleep } =
+      this.#parts;
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
       loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
     return [
+      this.#parts.consoles?.run(signal) ?? Promise.resolve(),
       every(SLEEP_MS, "sleep", () => sleep.look()),
       every(TICK_MS, "shutdown", async () => {
         await shutdown.look(this.#lrm?.ended === true);
@@ -115,6 +118,8 @@ export class NodeAgent {
       every(TICK_MS, "guests", () => this.#lookAtGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
+      every(TICK_MS, "health", async () => caches.continues() && health.check(guests.settledHere())),
+      every(STATUS_MS, "media", () => media.look(guests.listed(), signal)),
       every(LOAD_MS, "machines", () => machines.look()),
       every(STATUS_MS, "hardware", async () => caches.continues() && owner.keepHardware(caches.guests())),
       every(LOAD_MS, "load", () => load.measure(this.#runningGuests())),

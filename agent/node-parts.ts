@@ -1,8 +1,11 @@
 import { EventRecorder } from "../kube/index.ts";
 import { NodeCaches } from "./caches.ts";
+import { Seeds } from "./cloud-init/index.ts";
+import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
 import { CorosyncSight } from "./corosync/index.ts";
 import { Fencing } from "./fencing/index.ts";
 import {
+  GuestHealth,
   GuestHold,
   Guests,
   GuestWatch,
@@ -13,9 +16,10 @@ import {
   SleepWatch,
 } from "./guests/index.ts";
 import { otherMembers } from "./ha/index.ts";
+import { Images } from "./images/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
-import { GuestOwner, type StartPermit } from "./owner/index.ts";
+import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
 import { RecoveryPoints } from "./recovery-points/index.ts";
@@ -43,6 +47,9 @@ export interface GuestParts {
   readonly storages: Storages;
   readonly drivers: Pick<Guests, "close" | "confinement" | "remaining" | "resumeForgotten" | "upkeep">;
   readonly machines: Pick<MachineSupport, "look" | "offer">;
+  readonly media: Pick<GuestMedia, "close" | "look">;
+  readonly health: Pick<GuestHealth, "check">;
+  readonly consoles?: Pick<ConsoleSessions, "run">;
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
@@ -84,29 +91,33 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   return { events, reset, caches, corosync, shutdown, keeper, qdevice };
 }
 
-function guestParts(
-  { permit, renewedAt, onChange, ...options }: PartsOptions,
-  { caches, events }: HostParts,
-): GuestParts {
-  const { client, clock, host, log, node, namespace, accelerator } = options;
+function driverParts(options: NodeAgentOptions, { caches, events }: HostParts, onEvent: () => void) {
+  const { host, node, accelerator } = options;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
-  const ownerOfUnit = (unit: string) => caches.guestOfUnit(unit);
   const machines = new MachineSupport({ host, accelerator });
+  const images = new Images({ ...options, guests: () => caches.guests() });
+  const media = new GuestMedia(images, new Seeds({ ...options, events }));
   const drivers = new Guests({
-    ...{ host, support: machines, storage: (name) => storages.of(name), ownerOfUnit },
+    host,
+    support: machines,
+    storage: (name) => storages.of(name),
+    image: (name) => media.image(name),
+    ownerOfUnit: (unit) => caches.guestOfUnit(unit),
     otherNodes: () => caches.nodes().flatMap(({ status }) => status?.machines ?? []),
-    onEvent: () => void guests.look().catch(() => {}),
+    onEvent,
   });
+  return { storages, machines, media, drivers, consoles: nodeConsoles(options, { caches, drivers, images }) };
+}
+
+function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, parts: HostParts): GuestParts {
+  const { client, clock, host, log, node, namespace } = options;
+  const { caches, events } = parts;
+  const { storages, media, drivers, ...others } = driverParts(options, parts, () => void guests.look().catch(() => {}));
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
+  const health = new GuestHealth({ namespace, clock, log, drivers, memory });
   const guests: GuestWatch = new GuestWatch({
-    node,
-    namespace,
-    client,
-    clock,
-    log,
-    drivers,
-    memory,
+    ...{ node, namespace, client, clock, log, drivers, memory, health },
     guests: () => caches.guests(),
     renewedAt,
     onChange,
@@ -125,6 +136,8 @@ function guestParts(
       const guest = caches.guest(name);
       return guest === undefined ? undefined : guests.latest(guest);
     },
+    media: (guest, signal) => media.of(guest, signal),
+    onOutcome: (name, error) => health.startEnded(name, error),
     isAdopted: () => caches.continues(),
     twinsOf: (name) => caches.twinsOf(name),
     permit,
@@ -148,7 +161,7 @@ function guestParts(
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  return { storages, drivers, machines, load, guests, replication, owner, recoveryPoints, sleep };
+  return { ...others, storages, drivers, media, health, load, guests, replication, owner, recoveryPoints, sleep };
 }
 
 function membershipParts(

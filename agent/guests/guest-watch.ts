@@ -1,5 +1,6 @@
 import {
   agentManager,
+  conditionOf,
   findCondition,
   GUESTS,
   type Guest,
@@ -14,7 +15,10 @@ import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClien
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
+import { guestFindings } from "./conditions.ts";
+import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
 import type { Guests } from "./guests.ts";
+import type { GuestHealth } from "./health.ts";
 import type { HostMemory } from "./memory.ts";
 import { StartRefused } from "./start-refused.ts";
 
@@ -26,6 +30,7 @@ export interface GuestWatchOptions {
   readonly log: Logger;
   readonly drivers: Guests;
   readonly memory: HostMemory;
+  readonly health?: Pick<GuestHealth, "of" | "startEnded" | "startProblem">;
   readonly guests: () => readonly Guest[];
   /** When this node's Lease was last renewed, on the clock's elapsedMs. Undefined while it is not held. */
   readonly renewedAt: () => number | undefined;
@@ -37,11 +42,19 @@ export interface GuestWatchOptions {
 const FRESH_MS = 5_000;
 /** After this time the caches contain what this agent wrote. A difference then has another reason. */
 const OWN_WRITE_MS = 60_000;
+/** No snapshot pauses a guest for this long. */
+const PAUSED_MS = 30_000;
+const PAUSED: GuestFault = {
+  reason: "Paused",
+  message: "it was paused, or has suspended itself; resume it, or stop and start it",
+};
 
 /** Watches which guests run on this host. The LRM uses this, and Guest.status shows it. */
 export class GuestWatch {
   readonly #options: GuestWatchOptions;
   #states = new Map<string, GuestState>();
+  #told = new Map<string, DriverStatus>();
+  #pausedAt = new Map<string, number>();
   #startedAt = new Map<string, string>();
   #askedAt = Number.NEGATIVE_INFINITY;
   #written = new Map<string, string>();
@@ -127,6 +140,15 @@ export class GuestWatch {
     return [...this.#states].filter(([, state]) => state !== "Stopped").map(([name]) => name);
   }
 
+  /** The guests of this node that have a process, and are not being started. */
+  settledHere(): Guest[] {
+    const { guests, node } = this.#options;
+    const runs = (name: string) => this.#states.get(name) === "Running" && !this.#expected.has(name);
+    return guests()
+      .filter(({ metadata, status }) => status?.nodeName === node && runs(metadata.name))
+      .map((guest) => this.latest(guest));
+  }
+
   /** The result is never older than the call. Calls during a running query share the next one. */
   async look(): Promise<void> {
     if (this.#looking === undefined) {
@@ -149,13 +171,18 @@ export class GuestWatch {
     const askedAt = clock.elapsedMs();
     const states = new Map<string, GuestState>();
     const started = new Map<string, string>();
-    for (const [name, { state, startedAt }] of await drivers.here(guests(), namespace, this.#options.node)) {
+    const told = await drivers.here(guests(), namespace, this.#options.node);
+    const pausedAt = new Map<string, number>();
+    for (const [name, { state, startedAt }] of told) {
+      if (state === "Paused") pausedAt.set(name, this.#pausedAt.get(name) ?? askedAt);
       states.set(name, state === "Paused" ? "Running" : state);
       if (startedAt !== undefined) started.set(name, startedAt);
     }
     const before = [...this.#states].join();
     this.#states = states;
     this.#startedAt = started;
+    this.#told = told;
+    this.#pausedAt = pausedAt;
     this.#askedAt = askedAt;
     for (const [name, { endedAt }] of this.#expected)
       if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
@@ -175,6 +202,7 @@ export class GuestWatch {
       const guest = this.latest(cached);
       if (guest.status?.nodeName !== node) {
         this.#written.delete(guest.metadata.name);
+        this.#options.health?.startEnded(guest.metadata.name);
         continue;
       }
       const seen = this.#states.get(guest.metadata.name);
@@ -205,16 +233,25 @@ export class GuestWatch {
   }
 
   async #status(guest: Guest, seen: GuestState | undefined, wall: string): Promise<GuestStatus> {
+    const { node, drivers, health } = this.#options;
+    const { name, generation = 0 } = guest.metadata;
     const state = this.#isFresh() ? (seen ?? "Stopped") : "Unknown";
     const running = state === "Running";
-    const startedAt = (running ? this.#startedAt.get(guest.metadata.name) : undefined) ?? guest.status?.startTime;
-    const before = guest.status?.conditions?.find((each) => each.type === "Ready");
-    const taken = this.#options.drivers.conflict(guest);
+    const startedAt = (running ? this.#startedAt.get(name) : undefined) ?? guest.status?.startTime;
+    const told = this.#isFresh() ? this.#told.get(name) : undefined;
+    const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
+    const facts = {
+      ...{ node, state, message: told?.message, fault: told?.fault ?? (running && isPaused ? PAUSED : undefined) },
+      ...{ conflict: drivers.conflict(guest), startProblem: health?.startProblem(name) },
+      ...(running ? health?.of(guest) : {}),
+    };
+    // Each node writes as another field manager, so what an earlier one wrote goes only when it is written over.
+    const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
+    const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
     // A volume that was added to the spec is not among them before the next start. It has no disk yet.
     const { volumes = [], hardware } = (await this.#options.memory.complete(guest, running)).status ?? {};
-    const status = running && taken === undefined ? ("True" as const) : ("False" as const);
     return {
-      observedGeneration: guest.metadata.generation ?? 0,
+      observedGeneration: generation,
       kind: guest.spec.machine !== undefined ? "Machine" : guest.spec.container !== undefined ? "Container" : "Service",
       state,
       // Where the guest runs, or ran last. That node's disks hold the newest data.
@@ -223,17 +260,10 @@ export class GuestWatch {
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),
-      conditions: [
-        {
-          type: "Ready",
-          status,
-          observedGeneration: guest.metadata.generation ?? 0,
-          lastTransitionTime: before?.status === status ? before.lastTransitionTime : wall,
-          reason: taken === undefined ? state : "UnitTaken",
-          message:
-            taken ?? (running ? `runs on ${this.#options.node}` : `is ${state.toLowerCase()} on ${this.#options.node}`),
-        },
-      ],
+      ...addresses,
+      conditions: guestFindings(guest, facts).map((each) =>
+        conditionOf(each, guest.status?.conditions, generation, wall),
+      ),
     };
   }
 

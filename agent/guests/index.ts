@@ -13,6 +13,7 @@ export type {
 } from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
+export { GuestHealth } from "./health.ts";
 export { GuestHold } from "./hold.ts";
 export { HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";

@@ -20,6 +20,8 @@ export interface GuestOwnerOptions extends StartDisksOptions {
   readonly memory: HostMemory;
   /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
   readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
+  /** A start has ended, with its error if it failed, or the guest was stopped. */
+  readonly onOutcome?: (name: string, error?: unknown) => void;
   readonly guest: (name: string) => Guest | undefined;
   /** Whether the present Cluster object has taken over this host. A restored object has not, until a person consents [true]. */
   readonly isAdopted?: () => boolean;
@@ -76,7 +78,15 @@ export class GuestOwner {
   async start(name: string, command: string, signal: AbortSignal): Promise<void> {
     if (this.#busy.has(name)) throw new StartRefused("Locked", `a disk of Guest "${name}" is being replaced`);
     this.#busy.add(name);
-    await this.#start(name, command, signal).finally(() => this.#busy.delete(name));
+    try {
+      await this.#start(name, command, signal);
+      this.#options.onOutcome?.(name);
+    } catch (error) {
+      this.#options.onOutcome?.(name, error);
+      throw error;
+    } finally {
+      this.#busy.delete(name);
+    }
   }
 
   /**
@@ -152,6 +162,7 @@ export class GuestOwner {
     }
     const definition = guestDefinition(guest, this.#options.namespace);
     await this.#options.drivers.stop(definition, { timeoutSeconds: options.timeoutSeconds ?? 60, signal });
+    this.#options.onOutcome?.(name);
   }
 
   /**

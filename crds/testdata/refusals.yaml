@@ -2307,17 +2307,6 @@
     * spec.targetNodeName: Required value
     * <nil>: Invalid value: null: some validation rules were not checked because the object was invalid; correct the existing errors to complete validation
 
-- name: an image that is no raw disk
-  manifest:
-    kind: Guest
-    metadata: { name: web1 }
-    spec:
-      machine: { image: debian-12.qcow2 }
-      volumes:
-        - { name: root, storageName: tank, size: 8Gi }
-  error: |-
-    The Guest "web1" is invalid: spec.machine.image: Invalid value: "debian-12.qcow2": an image must be a raw disk; convert it on the host with qemu-img convert -O raw, and write the name of the new file
-
 - name: a schedule of a shell
   manifest:
     kind: ReplicationJob

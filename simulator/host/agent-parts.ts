@@ -83,6 +83,8 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
     storages,
     drivers,
     machines: { look: async () => ({ architecture: "x86_64" }), offer: undefined },
+    media: { look: async () => undefined, close: async () => undefined },
+    health: { check: () => undefined },
     guests,
     owner,
     load: {

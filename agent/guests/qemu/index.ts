@@ -1,7 +1,8 @@
 /** Virtual machines that QEMU runs, each in a unit of its own. */
+
+export { HostConfinement } from "./confinement.ts";
+export { asUser } from "./guest-user.ts";
 export { releasedHardware } from "./hardware.ts";
 export { QemuDriver, type QemuOptions } from "./qemu.ts";
 export { MACHINE, machineProcess } from "./shape.ts";
 export { MachineSupport } from "./support.ts";
-export { HostConfinement } from "./confinement.ts";
-export { asUser } from "./guest-user.ts";

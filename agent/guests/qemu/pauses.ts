@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { GuestProcess, GuestKey, GuestStatus } from "../driver.ts";
+import type { GuestKey, GuestProcess, GuestStatus } from "../driver.ts";
 import { guestId } from "../names.ts";
 import type { QmpClient } from "./qmp.ts";
 

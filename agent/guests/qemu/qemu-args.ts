@@ -46,15 +46,15 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
   ];
 }
 
-function boardArguments({ spec }: Machine, setup: Setup): string[] {
-  const { hardware, accelerator, translationBufferMiB = 64, uefi, disks } = setup;
+function boardArguments({ spec, memoryBytes }: Machine, setup: Setup): string[] {
+  const { hardware, accelerator, translationBufferMiB = memoryBytes / MIB / 2, uefi, disks } = setup;
   const isWindows = spec.operatingSystem === "Windows";
   const model = hardware.cpuModel === "host" && accelerator === "TCG" ? "max" : checked(hardware.cpuModel, "CPU model");
-  const buffer = Math.min(128, Math.max(32, Math.floor(translationBufferMiB)));
+  const buffer = Math.min(512, Math.max(32, Math.floor(translationBufferMiB)));
   const type = checked(hardware.machineType, "machine type");
   const common = [
     ...["-accel", accelerator === "KVM" ? "kvm" : `tcg,thread=multi,tb-size=${buffer}`],
-    ...["-cpu", isWindows ? `${model},${HYPER_V}` : model],
+    ...["-cpu", isWindows && accelerator === "KVM" ? `${model},${HYPER_V}` : model],
     ...(isWindows ? ["-rtc", "base=localtime,driftfix=slew"] : []),
   ];
   if (uefi === undefined) return ["-machine", type, ...common];

@@ -13,11 +13,11 @@ import { openStorage } from "../../storage/testing/open-storage.ts";
 import type { GuestDefinition, GuestStatus } from "../driver.ts";
 import { Guests } from "../guests.ts";
 import { withPlayedSystemd } from "../testing/index.ts";
-import { MIB, printingSector, testMachine } from "../testing/machines.ts";
+import { MIB, printingSector } from "../testing/machines.ts";
 import { activateVolumes } from "../volumes.ts";
-import { machineProcess } from "./shape.ts";
 import { asUser, userOf } from "./guest-user.ts";
 import { QmpClient } from "./qmp.ts";
+import { machineProcess } from "./shape.ts";
 
 const FOLDER = "/run/quorate/guests/lab.web1";
 const images = newestImages();
@@ -29,7 +29,7 @@ let storage: StorageDriver;
 let guests: Guests;
 
 const web1: GuestDefinition = {
-  ...testMachine(),
+  ...machineProcess({ namespace: "lab", name: "web1" }),
   vmid: 100,
   cpus: 1,
   memoryBytes: 128 * MIB,

@@ -44,7 +44,7 @@ export interface QemuOptions extends SupportOptions {
   readonly otherNodes?: () => readonly NodeMachines[];
   /** Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the node's agent may give it. */
   readonly onEvent?: () => void;
-  /** For translated code, 32 to 128; TCG only. */
+  /** For translated code, 32 to 512; TCG only. Default: half the machine's memory. */
   readonly translationBufferMiB?: number;
 }
 

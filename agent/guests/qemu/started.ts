@@ -1,5 +1,6 @@
 /** What each running machine was started with. Its definition may have changed since. */
 import { isDeepStrictEqual } from "node:util";
+import type { GuestHardware } from "../../../crds/index.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId } from "../names.ts";
@@ -31,7 +32,7 @@ export async function removeStarted(host: Host, key: GuestKey): Promise<void> {
 
 /** The fields of the Guest's spec whose change takes effect at the next start. */
 export function pendingChanges(started: Machine, wanted: Machine): string[] {
-  const [before, after] = [fieldsOf(started), fieldsOf(wanted)];
+  const [before, after] = [started, wanted].map((guest) => fieldsOf(guest, started.spec.hardware)) as [Fields, Fields];
   const names = new Set([...before.keys(), ...after.keys()]);
   return [...names].filter((name) => !isDeepStrictEqual(before.get(name), after.get(name))).sort();
 }
@@ -39,8 +40,10 @@ export function pendingChanges(started: Machine, wanted: Machine): string[] {
 /** Spelling out a default is no change. */
 const DEFAULTS = new Set<unknown>(["BIOS", "Disabled", "Linux", "VirtIO"]);
 
-function fieldsOf(guest: Machine): Map<string, unknown> {
-  const { hardware, image: _image, freezeTimeoutSeconds: _freeze, ...machine } = guest.spec;
+type Fields = Map<string, unknown>;
+
+function fieldsOf(guest: Machine, hardware: GuestHardware | undefined): Fields {
+  const { hardware: _hardware, image: _image, freezeTimeoutSeconds: _freeze, ...machine } = guest.spec;
   const { cpuModel = hardware?.cpuModel, machineType = hardware?.machineType } = machine;
   const volumes = diskVolumes(guest).map(({ volume, bus, bootOrder }) => ({ volume, bus, bootOrder }));
   const fields = {

@@ -5,7 +5,7 @@ export const MIB = 1024 * 1024;
 /** The machine lab/web1, without disks and devices but for those given. */
 export function testMachine(change: Partial<Machine> = {}): Machine {
   const process = machineProcess({ namespace: "lab", name: change.name ?? "web1" });
-  return { ...process, vmid: 100, cpus: 1, memoryBytes: 128 * MIB, volumes: [], spec: {}, ...change };
+  return { ...process, uid: "u1", vmid: 100, cpus: 1, memoryBytes: 128 * MIB, volumes: [], spec: {}, ...change };
 }
 
 /** The first sector of a disk, from real-mode code in hex. */

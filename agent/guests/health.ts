@@ -1,0 +1,142 @@
+import { connect } from "node:net";
+import { findCondition, type Guest, type GuestReadinessProbe } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
+import { guestDefinition } from "./definition.ts";
+import type { GuestDetails, GuestFault } from "./driver.ts";
+import type { Guests } from "./guests.ts";
+import type { HostMemory } from "./memory.ts";
+import { StartRefused } from "./start-refused.ts";
+
+const RECONCILE_MS = 2_000;
+const CONNECT_WITHIN_MS = 2_000;
+/** A refused start is repeated within seconds while it is wanted. */
+const REFUSAL_MS = 20_000;
+/** Refusals that a person may have to act on. The others are of the start gate, and pass by themselves. */
+const SHOWN_REFUSAL = /^(Image|CloudInit)/;
+
+export interface GuestHealthOptions {
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly drivers: Pick<Guests, "reconcile">;
+  readonly memory: Pick<HostMemory, "complete">;
+}
+
+/** What is known of one run of a guest beyond its state. */
+export interface Health {
+  /** Absent until the first look. */
+  readonly details?: GuestDetails;
+  /** Why its readiness probe says that it does not serve. */
+  readonly notServing?: string;
+}
+
+interface Run {
+  isChecked: boolean;
+  checkedAt: number;
+  probedAt: number;
+  details?: GuestDetails;
+  /** Failed probes in a row. Infinite before the first success. */
+  failures: number;
+  why: string;
+}
+
+/** Reconciles and probes the guests that run on this node, and knows why others did not start. */
+export class GuestHealth {
+  readonly #options: GuestHealthOptions;
+  readonly #runs = new Map<string, Run>();
+  readonly #startProblems = new Map<string, GuestFault & { readonly until: number }>();
+
+  constructor(options: GuestHealthOptions) {
+    this.#options = options;
+  }
+
+  /** Begins the checks that are due. It does not wait, so no guest delays another. @param guests those of this node that have a process */
+  check(guests: readonly Guest[]): void {
+    const { clock, log } = this.#options;
+    const names = new Set(guests.map(({ metadata }) => metadata.name));
+    for (const name of this.#runs.keys()) if (!names.has(name)) this.#runs.delete(name);
+    for (const guest of guests) {
+      const run = this.#runOf(guest);
+      if (run.isChecked || clock.elapsedMs() - run.checkedAt < RECONCILE_MS) continue;
+      run.isChecked = true;
+      run.checkedAt = clock.elapsedMs();
+      this.#check(guest, run)
+        .catch((error: unknown) => log.debug({ guest: guest.metadata.name }, `not checked: ${classify(error).message}`))
+        .finally(() => {
+          run.isChecked = false;
+        });
+    }
+  }
+
+  /** For a guest that runs. */
+  of(guest: Guest): Health {
+    const { details, failures, why } = this.#runOf(guest);
+    const probe = guest.spec.readinessProbe;
+    const isFailing = probe !== undefined && failures >= (probe.failureThreshold ?? 3);
+    return { ...(details && { details }), ...(isFailing && { notServing: why }) };
+  }
+
+  /** @param error absent: nothing is wrong any more */
+  startEnded(name: string, error?: unknown): void {
+    this.#runs.delete(name);
+    if (error === undefined) return void this.#startProblems.delete(name);
+    const { reason, message } = classify(error);
+    const isRefusal = error instanceof StartRefused;
+    if (isRefusal && !SHOWN_REFUSAL.test(reason)) return;
+    const until = isRefusal ? this.#options.clock.elapsedMs() + REFUSAL_MS : Infinity;
+    this.#startProblems.set(name, { reason, message: message.slice(0, 2000), until });
+  }
+
+  startProblem(name: string): GuestFault | undefined {
+    const problem = this.#startProblems.get(name);
+    return problem !== undefined && this.#options.clock.elapsedMs() < problem.until ? problem : undefined;
+  }
+
+  #runOf(guest: Guest): Run {
+    const { name } = guest.metadata;
+    const known = this.#runs.get(name);
+    if (known !== undefined) return known;
+    // A restart of the agent makes no guest unready.
+    const failures = findCondition(guest, "Ready")?.status === "True" ? 0 : Infinity;
+    const run = {
+      isChecked: false,
+      checkedAt: -Infinity,
+      probedAt: -Infinity,
+      failures,
+      why: "it has not been probed yet",
+    };
+    this.#runs.set(name, run);
+    return run;
+  }
+
+  async #check(guest: Guest, run: Run): Promise<void> {
+    const { clock, drivers, memory, namespace } = this.#options;
+    const probe = guest.spec.readinessProbe;
+    const details = await drivers.reconcile(guestDefinition(await memory.complete(guest, true), namespace));
+    run.details = details;
+    if (probe === undefined || clock.elapsedMs() - run.probedAt < (probe.periodSeconds ?? 5) * 1000) return;
+    run.probedAt = clock.elapsedMs();
+    const why = await whyNotServing(guest, probe, details);
+    run.failures = why === undefined ? 0 : run.failures + 1;
+    run.why = why ?? "";
+  }
+}
+
+async function whyNotServing(
+  guest: Guest,
+  probe: GuestReadinessProbe,
+  details: GuestDetails,
+): Promise<string | undefined> {
+  if (probe.type === "GuestAgent") return details.agentAnswers === true ? undefined : "its guest agent does not answer";
+  const { port = 0, address: host = guest.spec.machine === undefined ? "127.0.0.1" : details.addresses[0] } = probe;
+  if (host === undefined) return "it has no known address; enable machine.agent, or set readinessProbe.address";
+  const socket = connect({ host, port, timeout: CONNECT_WITHIN_MS });
+  const connected = await new Promise<boolean>((resolve) => {
+    socket.once("connect", () => resolve(true));
+    socket.once("timeout", () => resolve(false)).on("error", () => resolve(false));
+  });
+  socket.destroy();
+  return connected ? undefined : `its host cannot connect to ${host}, port ${port}`;
+}
