@@ -83,7 +83,7 @@ interface Outcome {
   readonly saidTooMuch?: true;
 }
 
-/** Adds what the child prints to `output`. Execa would do this, but it more than doubles what a command costs the agent. */
+/** Adds what the child prints to `output`. Execa would do this, but it doubles the processor time of a command and leaves the agent some 20 MB larger. */
 function outcomeOf(
   child: ChildProcess,
   output: Omit<RunResult, "exitCode">,
