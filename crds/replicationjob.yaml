@@ -422,6 +422,13 @@ spec:
                       type: string
                       format: date-time
                       description: When it was made.
+                    consistency:
+                      title: SnapshotConsistency
+                      type: string
+                      enum: [Frozen, Crash, Stopped]
+                      description: >-
+                        Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut.
+                        Stopped: the guest did not run. Absent: not known.
                 copies:
                   type: array
                   maxItems: 64
@@ -448,7 +455,7 @@ spec:
                         description: Time of the data in that snapshot.
                       volumeNames:
                         type: array
-                        maxItems: 16
+                        maxItems: 18
                         x-kubernetes-list-type: atomic
                         description: The volumes that it has. Absent if an earlier release made it.
                         items:
@@ -461,7 +468,7 @@ spec:
                   description: Identity, on the first volume, of the snapshot that the last run sent from; absent when it was full.
                 volumes:
                   type: array
-                  maxItems: 16
+                  maxItems: 18
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [name]
                   description: The same for each volume.

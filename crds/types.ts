@@ -3582,7 +3582,19 @@ export interface SnapshotReference {
    * When it was made.
    */
   creationTime?: string;
+  /**
+   * Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut.
+   * Stopped: the guest did not run. Absent: not known.
+   */
+  consistency?: SnapshotConsistency;
 }
+
+/**
+ * Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut.
+ * Stopped: the guest did not run. Absent: not known.
+ */
+export type SnapshotConsistency = "Frozen" | "Crash" | "Stopped";
+export const SnapshotConsistency = ["Frozen", "Crash", "Stopped"] as const;
 
 /**
  * The copy on one node.
