@@ -79,13 +79,15 @@ class Lab extends FakeCopies {
     });
   }
 
+  held: { consistency: "Frozen" | "Crash" | "Stopped" } | undefined;
+
   parts(target: string) {
     if (this.fails !== undefined) throw this.fails;
     return {
       host: new FakeHost(),
       storage: () => this.driver(),
       target: this.client(target),
-      quiesce: async () => async () => undefined,
+      quiesce: async () => async () => this.held,
     };
   }
 
@@ -332,6 +334,17 @@ describe("what the status says of the copies", () => {
     assert.deepEqual(copies, [
       { nodeName: "n2", snapshotName: snapshot?.name, creationTime: made, volumeNames: ["root"] },
     ]);
+  });
+
+  test("is of the consistency of the newest snapshot, which a failed run leaves as it is", async () => {
+    for (const consistency of ["Frozen", "Stopped", "Crash"] as const) {
+      lab.held = { consistency };
+      await lab.run();
+      assert.equal(lab.status.snapshot?.consistency, consistency);
+    }
+    lab.fails = new QuorateError("NoSpace", "full");
+    await lab.run();
+    assert.deepEqual([lab.status.state, lab.status.snapshot?.consistency], ["Failed", "Crash"]);
   });
 
   test("a job that turned round says nothing of the copy on its other end, but where that is", async () => {

@@ -75,7 +75,7 @@ export function correction(job: ReplicationJob): Record<string, unknown> {
   const { lastSyncTime = null, snapshot } = aboutTarget(job);
   return {
     lastSyncTime,
-    snapshot: snapshot === undefined ? null : { guid: null, ...snapshot },
+    snapshot: snapshot === undefined ? null : { guid: null, consistency: null, ...snapshot },
     ageOfDataSeconds: null,
     baseGuid: null,
     progress: null,
@@ -125,7 +125,12 @@ export function succeeded(
     ageOfDataSeconds: Math.max(0, Math.round((times.finishedMs - dataMs) / 1000)),
     durationSeconds: Math.round(success.durationSeconds),
     failCount: 0,
-    snapshot: { name: success.snapshot, guid: first?.id ?? "", creationTime: rfc3339(dataMs) },
+    snapshot: defined({
+      name: success.snapshot,
+      guid: first?.id ?? "",
+      creationTime: rfc3339(dataMs),
+      consistency: success.consistency,
+    }),
     copies: [
       ...others,
       {

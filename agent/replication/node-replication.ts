@@ -1,4 +1,11 @@
-import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
+import {
+  type Guest,
+  isNewestOn,
+  MIGRATIONS,
+  type Migration,
+  type ReplicationJob,
+  volumesOf,
+} from "../../crds/index.ts";
 import { WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -66,7 +73,7 @@ export class NodeReplication {
       volumes: (guest) =>
         storages
           .localVolumes(guest)
-          .filter((ref) => guest.spec.volumes?.find((volume) => volume.name === ref.volume)?.replicate !== false),
+          .filter((ref) => volumesOf(guest).find((volume) => volume.name === ref.volume)?.replicate !== false),
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
       claims: this.#claims,

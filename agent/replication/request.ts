@@ -1,4 +1,4 @@
-import type { ReplicationJobSpec } from "../../crds/index.ts";
+import type { ReplicationJobSpec, SnapshotConsistency } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { ErrorClass } from "../../lib/errors.ts";
 import type { LetGo } from "../guests/index.ts";
@@ -49,6 +49,7 @@ export interface ReplicationSuccess {
   readonly snapshot: string;
   /** Seconds since the epoch, for people. */
   readonly createdAt: number;
+  readonly consistency?: SnapshotConsistency | undefined;
   readonly volumes: readonly {
     readonly volume: string;
     readonly kind: "full" | "incremental";

@@ -59,6 +59,7 @@ const IN_THE_WAY: readonly ConflictReason[] = [
 
 class Run {
   readonly #turns: SourceTurns;
+  #consistency: ReplicationSuccess["consistency"];
   readonly #request: ReplicationRequest;
   readonly #parts: ReplicationParts;
   readonly #log: RunLog;
@@ -112,6 +113,7 @@ class Run {
     const success: ReplicationSuccess = {
       snapshot: name,
       createdAt: sent[0]?.createdAt ?? 0,
+      consistency: this.#consistency,
       volumes: sent.map(({ createdAt: _, ...volume }) => volume),
       bytes,
       durationSeconds: (this.#clock.elapsedMs() - startedMs) / 1000,
@@ -209,6 +211,7 @@ class Run {
         if (!atOnce) await this.#discard(volumes, name).catch(() => {});
         throw error;
       });
+      this.#consistency = held?.consistency;
       if (held?.note !== undefined) this.#log.add(held.note);
     }
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);
