@@ -1,13 +1,14 @@
 import { QuorateError } from "../../lib/errors.ts";
 import { asUser } from "../guests/index.ts";
-import type { Host } from "../host/index.ts";
+import { CommandError, type Host } from "../host/index.ts";
 import { IMAGE_USER, MAX_FILE_BYTES, tooLarge } from "./store.ts";
 
 const MAX_CHECKSUM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 30_000;
 /** A download that stands still ends after a minute. This only ends one that drips. */
 const DOWNLOAD_TIMEOUT_MS = 48 * 3_600_000;
-const EXIT = { httpError: 22, cannotResume: 33, tooLarge: 63, notInstalled: 127 };
+const EXIT = { httpError: 22, cannotResume: 33, tooLarge: 63 };
+const NOT_INSTALLED = 127;
 const PROXY = /^\s*(?:export\s+)?((?:https?|all|no)_proxy)=["']?([^"'\r\n]*)/gim;
 
 /** Downloads with the host's curl, which brings the host's certificate authorities. It runs without privileges. */
@@ -60,17 +61,20 @@ export class Downloads {
       ...["--connect-timeout", "30", "--speed-limit", "1024", "--speed-time", "60"],
       ...["--write-out", "%{http_code}", "--output", path, ...more, "--config", "-"],
     ];
-    const result = await this.#host.run(command, args, {
+    const options = {
       // Not as an argument: the query of a signed URL is a secret.
       input: `url = "${url.replaceAll(/["\\]/g, "\\$&").replaceAll(/\s/g, encodeURIComponent)}"\n`,
       env: await this.#proxies(),
-      exitCodes: Array.from({ length: 128 }, (_, code) => code),
+      // All of curl's own. 127 is the answer of setpriv when there is no curl.
+      exitCodes: Array.from({ length: NOT_INSTALLED }, (_, code) => code),
       timeoutMs: DOWNLOAD_TIMEOUT_MS,
       signal,
+    };
+    return this.#host.run(command, args, options).catch((error: unknown) => {
+      if (error instanceof CommandError && (error.reason === "CommandNotFound" || error.exitCode === NOT_INSTALLED))
+        throw new QuorateError("ToolMissing", "the host has no curl; install it");
+      throw error;
     });
-    if (result.exitCode === EXIT.notInstalled)
-      throw new QuorateError("ToolMissing", "the host has no curl; install it");
-    return result;
   }
 
   /** The proxy variables that systemd gives to services, and over them those of /etc/environment. */

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { QuorateError } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { asUser, HostConfinement } from "../guests/index.ts";
 import type { Host, RunResult } from "../host/index.ts";
 import { IMAGE_USER, LONG_TIMEOUT_MS, MAX_DISK_BYTES } from "./store.ts";
@@ -53,7 +53,7 @@ export class Sandbox {
       if (result.exitCode !== NOT_INSTALLED) return result;
     } catch (error) {
       await stop();
-      throw error;
+      if (classify(error).reason !== "CommandNotFound") throw error;
     }
     throw new QuorateError("ToolMissing", `the host has no ${program[0]}; install it`);
   }
