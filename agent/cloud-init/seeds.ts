@@ -65,7 +65,7 @@ export class Seeds {
    */
   async #files(guest: Guest): Promise<Map<string, Buffer>> {
     const { namespace, events } = this.#options;
-    const hasRun = hadDisks(guest) || guest.status?.lastNodeName !== undefined;
+    const hasRun = hadDisks(guest) || guest.status?.startTime !== undefined;
     const inputs: { -readonly [Field in keyof SeedInputs]: Buffer } = {};
     let files = seedFiles(guest, namespace, inputs);
     for (const field of FIELDS) {

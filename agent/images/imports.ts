@@ -54,7 +54,7 @@ export class Imports {
   }
 
   download(job: Import, url: string, digest: string): Promise<void> {
-    return this.#import(job, async (path) => {
+    return this.#import(job, "download", async (path) => {
       const fetch = async () => {
         const watch = () => this.#watchDownload(job, path);
         await this.#watched(job, watch, (signal) => this.#downloads.file(url, path, signal));
@@ -77,7 +77,7 @@ export class Imports {
   }
 
   upload(job: Import, data: Readable, digest: string): Promise<void> {
-    return this.#import(job, async (path) => {
+    return this.#import(job, "upload", async (path) => {
       job.onProgress({ state: "Downloading", message: "it is being uploaded" });
       const watch = async () => {
         if ((await this.#store.sizeOf(path)) > MAX_FILE_BYTES) throw tooLarge("file");
@@ -96,7 +96,7 @@ export class Imports {
 
   /** A file of the image folder. It is copied, because the sandbox may not be able to read it where it is. */
   copy(job: Import, file: string): Promise<void> {
-    return this.#import(job, async (path) => {
+    return this.#import(job, "copy", async (path) => {
       const args = ["--remove-destination", "--sparse=always", "--reflink=auto", "--", file, path];
       const room = () => this.#store.requireRoom(0);
       await this.#watched(job, room, (signal) => this.#host.run("cp", args, { timeoutMs: LONG_TIMEOUT_MS, signal }));
@@ -104,7 +104,7 @@ export class Imports {
     });
   }
 
-  async #import(job: Import, fill: (path: string) => Promise<void>): Promise<void> {
+  async #import(job: Import, way: "download" | "upload" | "copy", fill: (path: string) => Promise<void>): Promise<void> {
     const folder = await this.#store.begin(job.key);
     try {
       const room = () => this.#store.requireRoom(0);
@@ -116,7 +116,7 @@ export class Imports {
       await this.#store.finish(job.key, file, format);
     } catch (error) {
       // What a broken or aborted download has brought stays, to be resumed.
-      if (!["DownloadFailed", "CommandAborted"].includes(classify(error).reason))
+      if (way !== "download" || !["DownloadFailed", "CommandAborted"].includes(classify(error).reason))
         for (const part of ["work", "new"]) await this.#host.folders.remove(folder.replace(/work$/, part));
       throw error;
     }

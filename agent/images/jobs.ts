@@ -4,8 +4,8 @@ import type { Logger } from "../../lib/log.ts";
 import type { Import, Progress } from "./imports.ts";
 
 const AT_A_TIME = 3;
-/** The first pause after a failure. It doubles six times. A wrong image costs a whole download at each try, so it waits longer. */
-const RETRY_MS = { user: 300_000, other: 5_000 };
+/** The first pause after a failure. It doubles six times. A download is resumed, but after any other failure each try costs a whole one. */
+const RETRY_MS = { download: 5_000, host: 30_000, image: 300_000 };
 
 /** The last import of a key. */
 export interface Job {
@@ -67,7 +67,8 @@ export class Jobs {
       .catch((error: unknown) => {
         const failure = classify(error);
         entry.failure = failure;
-        const pauseMs = RETRY_MS[failure.class === "user" ? "user" : "other"] * 2 ** Math.min(failures, 6);
+        const cause = failure.reason === "DownloadFailed" ? "download" : failure.class === "user" ? "image" : "host";
+        const pauseMs = RETRY_MS[cause] * 2 ** Math.min(failures, 6);
         entry.retryAtMs = this.#clock.elapsedMs() + pauseMs;
         if (!abort.signal.aborted) this.#log.warn({ image: key, reason: failure.reason }, failure.message);
       })

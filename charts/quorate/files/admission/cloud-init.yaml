@@ -25,37 +25,40 @@ spec:
       expression: >-
         ['password', 'userData', 'networkData'].filter(f, f in variables.now && !(f in variables.before && variables.before[f] ==
         variables.now[f])).map(f, variables.now[f])
-    - name: secrets
-      expression: variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName))
     - name: own
       expression: >-
-        variables.secrets.filter(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
+        variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName)).filter(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
         'quorate-qnetd', 'quorate-ca'])
-    # One expression may ask the authorizer twice at most, so each field has its own.
-    - name: mayReadFirst
+    - name: asked
       expression: >-
-        variables.added.size() < 1 || authorizer.group('').resource(has(variables.added[0].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
-        has(variables.added[0].secretName) ? variables.added[0].secretName : variables.added[0].configMapName).check('get').allowed()
-    - name: mayReadSecond
-      expression: >-
-        variables.added.size() < 2 || authorizer.group('').resource(has(variables.added[1].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
-        has(variables.added[1].secretName) ? variables.added[1].secretName : variables.added[1].configMapName).check('get').allowed()
-    - name: mayReadThird
-      expression: >-
-        variables.added.size() < 3 || authorizer.group('').resource(has(variables.added[2].secretName) ? 'secrets' : 'configmaps').namespace(request.namespace).name(
-        has(variables.added[2].secretName) ? variables.added[2].secretName : variables.added[2].configMapName).check('get').allowed()
-    - name: unreadable
-      expression: "!variables.mayReadFirst ? 0 : !variables.mayReadSecond ? 1 : !variables.mayReadThird ? 2 : -1"
+        variables.added.map(r, has(r.secretName) ? {'resource': 'secrets', 'kind': 'Secret', 'name': string(r.secretName)} :
+        {'resource': 'configmaps', 'kind': 'ConfigMap', 'name': string(r.configMapName)})
   validations:
     - expression: variables.own.size() == 0
       reason: Forbidden
       messageExpression: >-
         'Secret "' + variables.own[0] + '" holds keys or passwords of Quorate, and no machine gets them; put the data for cloud-init into a Secret of their own'
-    - expression: variables.unreadable < 0
+    # An expression may ask the authorizer twice at most, and a message not at all. So each of the three references has its own.
+    - expression: >-
+        variables.asked.size() <= 0 ||
+        authorizer.group('').resource(variables.asked[0].resource).namespace(request.namespace).name(variables.asked[0].name).check('get').allowed()
       reason: Forbidden
       messageExpression: >-
-        'Guest "' + object.metadata.name + '" names ' + (has(variables.added[variables.unreadable].secretName) ? 'Secret "' +
-        variables.added[variables.unreadable].secretName : 'ConfigMap "' + variables.added[variables.unreadable].configMapName) +
+        'Guest "' + object.metadata.name + '" names ' + variables.asked[0].kind + ' "' + variables.asked[0].name +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+    - expression: >-
+        variables.asked.size() <= 1 ||
+        authorizer.group('').resource(variables.asked[1].resource).namespace(request.namespace).name(variables.asked[1].name).check('get').allowed()
+      reason: Forbidden
+      messageExpression: >-
+        'Guest "' + object.metadata.name + '" names ' + variables.asked[1].kind + ' "' + variables.asked[1].name +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+    - expression: >-
+        variables.asked.size() <= 2 ||
+        authorizer.group('').resource(variables.asked[2].resource).namespace(request.namespace).name(variables.asked[2].name).check('get').allowed()
+      reason: Forbidden
+      messageExpression: >-
+        'Guest "' + object.metadata.name + '" names ' + variables.asked[2].kind + ' "' + variables.asked[2].name +
         '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
 ---
 apiVersion: admissionregistration.k8s.io/v1
