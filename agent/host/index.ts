@@ -1,6 +1,7 @@
 /** Runs commands and writes files on the host the agent serves. */
 
 export { BLOCK_BYTES, differingBlocks } from "./differing-blocks.ts";
+export { suitsDirectIo } from "./direct-io.ts";
 export { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
 export { foldersBehind } from "./folders.ts";
 export {

@@ -1,4 +1,3 @@
-import { chmod } from "node:fs/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable } from "../disk-file.ts";
@@ -73,7 +72,7 @@ export class BtrfsStorage implements StorageDriver {
         `${path} cannot be written; btrfs turns read-only after an error, see dmesg`,
       );
     // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by their own modes.
-    await chmod(host.path(volume.path), 0o711);
+    await host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
     // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
     return { path, direct: false };
   }

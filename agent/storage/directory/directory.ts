@@ -1,10 +1,9 @@
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Host } from "../../host/index.ts";
+import { type Host, suitsDirectIo } from "../../host/index.ts";
 import { askAboutFile, DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
-import { suitsDirectIo } from "./direct-io.ts";
 
 const TIMEOUT_MS = 30_000;
 /** In a volume's directory: the uid of the Guest object whose volume it is. */

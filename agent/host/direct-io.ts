@@ -1,5 +1,5 @@
 import { constants, open, statfs } from "node:fs/promises";
-import type { Host } from "../../host/index.ts";
+import type { Host } from "./host.ts";
 
 /** Types of statfs(2). Both checksum a buffer that the guest may still change during a direct write, and ZFS bypasses its cache. */
 const BTRFS = 0x9123683e;
