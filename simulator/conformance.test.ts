@@ -1,20 +1,25 @@
 /**
  * Every scenario of the conformance data beside the project, with the timings of its file: the decisions and actions of each subject in
- * order, their times within a round, and where all ends. Where the data is absent this says so.
+ * order, their times within a round, and where all ends. The shipped parts must end each guest as the file does, or as
+ * `conformance-differences.ts` says. Where the data is absent this says so.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { LONG } from "../lib/testing/long.ts";
+import { DIFFERENCES } from "./conformance-differences.ts";
 import type { SimEvent } from "./recorder.ts";
 import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";
 import { simulate } from "./world.ts";
 
-const folder = fileURLToPath(new URL("../../shared/conformance/ha", import.meta.url));
+const folder = process.env.QUORATE_CONFORMANCE ?? fileURLToPath(new URL("../../shared/conformance", import.meta.url));
 const present = existsSync(folder);
-const files = present ? readdirSync(folder).filter((file) => file.endsWith(".json")) : [];
+const files = (present ? ["ha", "ha-more"] : []).flatMap((part) =>
+  readdirSync(join(folder, part)).flatMap((file) => (file.endsWith(".json") ? [join(part, file)] : [])),
+);
 const TOLERANCE = 20;
 const SIGNIFICANT = ["kind", "from", "to", "node", "target", "mode", "op", "reason", "what", "plan", "then"];
 
@@ -23,6 +28,9 @@ test("the conformance data is there", {
   skip: present ? false : `no ${folder}: the scenarios of the conformance data were NOT run`,
 }, () => {
   assert.ok(files.length > 0, "the folder is there but has no scenario");
+  const names = files.map((file) => basename(file, ".json"));
+  const unknown = DIFFERENCES.flatMap(({ ends }) => Object.keys(ends)).filter((name) => !names.includes(name));
+  assert.deepEqual(unknown, [], "a difference names no scenario");
 });
 
 interface Expected {
@@ -30,13 +38,14 @@ interface Expected {
   readonly final: { readonly services: Readonly<Record<string, Readonly<Record<string, unknown>>>> };
 }
 
-/** With the shipped parts a file takes a second or more: all of them in the long run, else one of so many. */
-const PLAYED = process.env.QUORATE_LONG === "1" ? 1 : 25;
+/** With the shipped parts a file takes a second or more, so `make test` plays only these. */
+const SAMPLE = ["basic1", "service-command9", "shutdown-policy-migrate-fail1", "resource-affinity-strict-positive6"];
 
-for (const [i, file] of files.entries()) {
+for (const file of files) {
   const path = join(folder, file);
+  const name = basename(file, ".json");
+  const { expected, final } = JSON.parse(readFileSync(path, "utf8")) as Expected;
   test(`${file} happens as expected with the timings of the file`, () => {
-    const { expected, final } = JSON.parse(readFileSync(path, "utf8")) as Expected;
     const events = simulateReference(readScenario(path));
     const want = bySubject(expected);
     const have = bySubject(events);
@@ -56,23 +65,39 @@ for (const [i, file] of files.entries()) {
         );
       });
     }
-    checkFinals(file, events, final.services);
+    assert.deepEqual(endsIn(events, final.services), endsOf(final.services));
   });
 
-  if (i % PLAYED !== 0) continue;
-  test(`${file} never runs a guest twice with the default timings`, async () => {
-    const violations = (await simulate(readScenario(path))).filter((event) => event.class === "violation");
-    assert.deepEqual(violations, []);
+  if (!LONG && !SAMPLE.includes(name)) continue;
+  test(`${file} ends as intended with the shipped parts, and nothing happens that must not`, async () => {
+    const events = await simulate(readScenario(path));
+    assert.deepEqual(
+      events.filter((event) => event.class === "violation"),
+      [],
+    );
+    const ends = endsOf(final.services);
+    for (const [id, end] of DIFFERENCES.flatMap((difference) => Object.entries(difference.ends[name] ?? {}))) {
+      assert.notEqual(end, ends[id], `${id} is listed, but does not differ`);
+      ends[id] = end;
+    }
+    assert.deepEqual(endsIn(events, final.services), ends);
   });
 }
 
-function checkFinals(file: string, events: readonly SimEvent[], wanted: Expected["final"]["services"]): void {
-  const finals = new Map(events.filter((event) => event.class === "final").map((event) => [event.subject, event]));
-  for (const [id, final] of Object.entries(wanted)) {
-    for (const key of ["node", "running_on", "state"]) {
-      assert.equal(finals.get(id)?.[key] ?? null, final[key] ?? null, `${id} in ${file} ends with another ${key}`);
-    }
-  }
+type Finals = Expected["final"]["services"];
+
+/** By guest, as `conformance-differences.ts` writes it. */
+function endsOf(finals: Finals): Record<string, string> {
+  const ends = Object.entries(finals).map(([id, { state, node, running_on }]) => [
+    id,
+    `${state ?? "no state"} on ${node ?? "no node"}, runs ${running_on ? `on ${running_on}` : "nowhere"}`,
+  ]);
+  return Object.fromEntries(ends);
+}
+
+function endsIn(events: readonly SimEvent[], wanted: Finals): Record<string, string> {
+  const finalOf = (id: string) => events.find((event) => event.class === "final" && event.subject === id) ?? {};
+  return endsOf(Object.fromEntries(Object.keys(wanted).map((id) => [id, finalOf(id)])));
 }
 
 /** Decisions and actions of each subject; a run of equal ones counts once. */

@@ -1,5 +1,8 @@
 /** A CRM state that a scenario starts from, in the words of the scenario files. */
 import type { DecidedState, NodeState } from "../controllers/ha/step/index.ts";
+import { CLUSTER_NODES, HA_RESOURCES, MANAGERS } from "../crds/index.ts";
+import { applyStatus, execute, type KubeApi } from "../kube/index.ts";
+import { NAMESPACE } from "./cluster-objects.ts";
 import type { InitialState } from "./scenario.ts";
 import type { SharedObjects } from "./shared-objects.ts";
 
@@ -22,6 +25,29 @@ export function restoreState(initial: InitialState, objects: SharedObjects): voi
     objects.writeNode(name, { state: NODE_STATES[state] ?? "Unknown", lastOnline: 0 });
   }
 }
+
+/** The same state in the objects, as an earlier leader of the shipped controllers would have left it. */
+export async function storeState(initial: InitialState, client: KubeApi): Promise<void> {
+  const metadata = (name: string) => ({ namespace: NAMESPACE, name });
+  for (const [id, given] of Object.entries(initial.services)) {
+    const state = SERVICE_STATES[given.state] ?? "RequestStart";
+    const target = given.target === undefined ? {} : { targetNodeName: given.target };
+    const command = { uid: `initial-${id}`, action: ACTIONS[state] ?? "None", ...target };
+    const status = { state, nodeName: given.node, ...target, command };
+    await execute(client, applyStatus(HA_RESOURCES, { metadata: metadata(id), status }, MANAGERS.ha));
+  }
+  for (const [name, given] of Object.entries(initial.nodes)) {
+    const status = { state: NODE_STATES[given] ?? "Unknown" };
+    await execute(client, applyStatus(CLUSTER_NODES, { metadata: metadata(name), status }, MANAGERS.ha));
+  }
+}
+
+const ACTIONS: Readonly<Partial<Record<DecidedState, "Start" | "Stop" | "Migrate" | "Relocate">>> = {
+  Started: "Start",
+  RequestStop: "Stop",
+  Migrate: "Migrate",
+  Relocate: "Relocate",
+};
 
 const NODE_STATES: Readonly<Record<string, NodeState>> = {
   online: "Online",

@@ -127,7 +127,8 @@ export class ReferenceHost {
     const lease = objects.lease(this.name);
     switch (effect.type) {
       case "acquireLease":
-        if (!this.online) return false;
+        // The reference's agent leaves its lease to the fence.
+        if (!this.online || objects.crm?.nodes[this.name]?.state === "Fence") return false;
         Object.assign(lease, { holder: "agent", boot: this.boot, epoch: lease.epoch + 1, renewedAt: now * 1000 });
         this.#event("role", "lease.taken", { lease: "agent", node: this.name });
         return true;

@@ -17,6 +17,8 @@ export const REFERENCE_POLICY: CrmPolicy = {
   startWaitsForAgents: false,
   pausesAfterFailure: false,
   moveClearsHome: false,
+  homeOutlastsFailedMove: false,
+  fenceCoversMembers: false,
   partnersOnTheWayBlock: false,
   disarmSuspendsAll: false,
   disarmHeedsAgents: false,

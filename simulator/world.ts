@@ -21,6 +21,7 @@ import { FenceDevices } from "./host/fence-device.ts";
 import { SimulatedNode } from "./host/node.ts";
 import { Ports } from "./host/ports.ts";
 import { confOn } from "./host/simulated-host.ts";
+import { storeState } from "./initial-state.ts";
 import { Invariants } from "./invariants.ts";
 import { LateFence } from "./late-fence.ts";
 import { Livelock } from "./livelock.ts";
@@ -109,6 +110,7 @@ export class World implements Stage {
   static async make(scenario: Scenario): Promise<World> {
     const world = new World(scenario);
     const conf = await beginCluster(world.admin, scenario);
+    if (scenario.initialState) await storeState(scenario.initialState, world.admin);
     for (const [i, name] of Object.keys(scenario.nodes).sort().entries()) {
       const node = world.#node(name, i + 1);
       world.nodes.set(name, node);

@@ -52,7 +52,8 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   if (world.policy.pausesAfterFailure && moveBackoff && world.now < moveBackoff.notBefore) return undefined;
   const { node: target } = place(id, record, "stay", world);
   if (target === undefined || target === record.node) return undefined;
-  const change = move(guest, { target, mode: modeOf(view, world), cause: "placement" });
+  const fields = target === home && !world.policy.homeOutlastsFailedMove ? { home: undefined } : {};
+  const change = move(guest, { target, mode: modeOf(view, world), cause: "placement" }, fields);
   if (target !== home) return change;
   const returns = haEvent("guest.move.back", id, { target, cause: "maintenance-end" });
   return { ...change, events: [returns, ...(change.events ?? [])] };

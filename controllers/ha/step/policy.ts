@@ -31,6 +31,10 @@ export interface CrmPolicy {
   readonly pausesAfterFailure: boolean;
   /** A move that a person asked for ends the wish to go home after maintenance. */
   readonly moveClearsHome: boolean;
+  /** A guest keeps the wish to go home until it has arrived there, so a move that failed is tried again. */
+  readonly homeOutlastsFailedMove: boolean;
+  /** The guests of a node in `Fence` wait for the fence, also when the node is a member again. */
+  readonly fenceCoversMembers: boolean;
   /** A partner that is on its way to a node blocks it too, not only one that is there. */
   readonly partnersOnTheWayBlock: boolean;
   /** While HA is disarmed, all guests are left alone, not only those that could be frozen. */
@@ -54,6 +58,8 @@ export const QUORATE_POLICY: CrmPolicy = {
   startWaitsForAgents: true,
   pausesAfterFailure: true,
   moveClearsHome: true,
+  homeOutlastsFailedMove: true,
+  fenceCoversMembers: true,
   partnersOnTheWayBlock: true,
   disarmSuspendsAll: true,
   disarmHeedsAgents: true,

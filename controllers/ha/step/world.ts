@@ -69,7 +69,7 @@ export function isLost(world: World, node: string): boolean {
   const record = world.nodes.get(node);
   const view = named(world.view.nodes, node);
   if (!record || !view) return false;
-  if (record.state === "Fence") return true;
+  if (record.state === "Fence") return world.policy.fenceCoversMembers || !view.member;
   const away = !view.member && world.now - record.lastOnline >= world.parameters.fenceDelay;
   if (!world.policy.lostOnlyWithProof) return away;
   return view.lease === "crm" || (!view.member && view.fence.proven) || (view.hardwareFencing && away);

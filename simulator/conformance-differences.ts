@@ -1,0 +1,121 @@
+/** Where the shipped parts end a guest of a conformance scenario otherwise than the reference system does, and why. */
+export interface Difference {
+  readonly why: string;
+  /** A shortcoming that is known, and not a decision. No guest runs twice by it. */
+  readonly isUnintended?: true;
+  /** Scenario -> guest -> how it ends. */
+  readonly ends: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    why: "A guest that is ignored keeps its HAResource, whose state says so.",
+    ends: {
+      "service-ignore1": {
+        "vm:103": "Ignored on node3, runs on node3",
+      },
+      "service-ignore3": {
+        "vm:103": "Ignored on node3, runs nowhere",
+      },
+    },
+  },
+  {
+    why: "A move that is asked for while HA is being disarmed is a Migration object. It waits until HA is armed, and is not dropped.",
+    ends: {
+      "disarm-fence2": {
+        "vm:101": "Started on node3, runs on node3",
+      },
+      "disarm-relocate1": {
+        "vm:101": "Started on node2, runs on node2",
+      },
+    },
+  },
+  {
+    why: "A guest that was bound to another node by hand may still run on the old one, which also has its newest data. A person must decide.",
+    ends: {
+      "disarm-ignored2": {
+        "vm:103": "Error on node1, runs nowhere",
+      },
+      "disarm-maintenance3": {
+        "vm:103": "Error on node2, runs nowhere",
+      },
+      "manual-migrate-ignored1": {
+        "vm:103": "Error on node1, runs nowhere",
+      },
+    },
+  },
+  {
+    why: "Nothing is begun on a locked guest. It waits for the end of the lock, and does not use up its restarts.",
+    ends: {
+      "locked-service2": {
+        "vm:103": "Started on node1, runs nowhere",
+      },
+    },
+  },
+  {
+    why: "A host that shuts down with the policy Failover gives its Lease back, so its guests are recovered before it has rebooted.",
+    ends: {
+      "shutdown-policy1": {
+        "vm:103": "Started on node1, runs on node1",
+      },
+    },
+  },
+  {
+    why: "Simulated hosts report the load of each guest, but no total. So the dynamic scheduler sees no imbalance.",
+    isUnintended: true,
+    ends: {
+      "crs-dynamic-auto-rebalance-topsis2": {
+        "vm:101": "Started on node1, runs on node1",
+        "vm:102": "Started on node1, runs on node1",
+      },
+      "crs-dynamic-auto-rebalance-topsis3": {
+        "vm:103": "Started on node2, runs on node2",
+        "vm:105": "Started on node3, runs on node3",
+      },
+      "crs-dynamic-auto-rebalance3": {
+        "vm:103": "Started on node2, runs on node2",
+      },
+      "crs-dynamic-constrained-auto-rebalance2": {
+        "vm:101": "Started on node1, runs on node1",
+        "vm:102": "Started on node1, runs on node1",
+      },
+      "crs-dynamic-constrained-auto-rebalance3": {
+        "vm:101": "Started on node1, runs on node1",
+        "vm:102": "Started on node1, runs on node1",
+        "vm:103": "Started on node1, runs on node1",
+      },
+    },
+  },
+  {
+    why: "Two keep-together sets must be apart by one guest of each. The other guests of both sets may share a node, and the sets then stay split.",
+    isUnintended: true,
+    ends: {
+      "resource-affinity-strict-mixed4": {
+        "vm:102": "Started on node2, runs on node2",
+        "vm:103": "Started on node2, runs on node2",
+        "vm:202": "Started on node2, runs on node2",
+        "vm:203": "Started on node2, runs on node2",
+      },
+    },
+  },
+  {
+    why: "A guest that runs already is taken under HA before its agent has reported it, and is moved by a restart to balance the load.",
+    isUnintended: true,
+    ends: {
+      "crs-static-rebalance2": {
+        "vm:100": "Started on node1, runs on node1",
+        "vm:101": "Started on node2, runs on node2",
+      },
+    },
+  },
+  {
+    why: "Of two guests that must be apart, the one on its preferred node gives way to the one that starts there. Then each blocks the other's preferred node.",
+    isUnintended: true,
+    ends: {
+      "resource-affinity-with-node-affinity-strict-negative3": {
+        "vm:101": "Started on node1, runs on node1",
+        "vm:103": "Started on node2, runs on node2",
+      },
+    },
+  },
+];
