@@ -9,7 +9,7 @@ import {
   newVolumes,
 } from "../../../crds/index.ts";
 import { invalid } from "../names.ts";
-import { diskVolumes, type Machine } from "./shape.ts";
+import { bootVolumes, diskVolumes, type Machine } from "./shape.ts";
 
 /** A machine type without a version: the next start chooses one. */
 const ANY_Q35 = "q35";
@@ -89,7 +89,11 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
     ({ volume, bus = "VirtIO" }): Wanted => ({ name: `volume/${volume}`, kind: bus === "VirtIO" ? "PCI" : bus }),
   );
   const cds = cdDrives.map(({ name }): Wanted => ({ name: `cd/${name}`, kind: "CD" }));
-  const onControllers = place([...disks.filter(({ kind }) => kind !== "PCI"), ...cds], before);
+  // The BIOS has memory for only the first twelve SATA disks.
+  const boots = bootVolumes(guest).map(({ volume }) => `volume/${volume}`);
+  const rank = ({ name, kind }: Wanted) => Number(kind === "SATA" && !boots.includes(name));
+  const behindControllers = disks.filter(({ kind }) => kind !== "PCI").sort((a, b) => rank(a) - rank(b));
+  const onControllers = place([...behindControllers, ...cds], before);
   const controllers = onControllers.flatMap(({ bus, slot }) => {
     if (bus === "SATA") return `sata/${Math.floor(slot / SATA_PORTS)}`;
     return bus === "SCSI" ? "scsi" : [];

@@ -7,6 +7,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import { ManualClock } from "../../../kube/testing/manual-clock.ts";
+import { LONG } from "../../../lib/testing/long.ts";
 import type { StorageDriver } from "../../storage/index.ts";
 import { type StorageHost, startZfsFuseHost, until, zfsFuseMissing } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
@@ -289,51 +290,52 @@ describe("a pause", { skip }, () => {
   });
 });
 
-test("the guest agent freezes the file system for a snapshot, and it is always thawed", {
-  skip,
-  timeout: 240_000,
-}, async () => {
-  const volume = { storage: "tank", vmid: 100, volume: "agent", sizeBytes: 48 * MIB };
-  const guest = { ...web1, volumes: [volume], spec: { ...web1.spec, image: "tiny-agent.raw", agent: "Enabled" } };
-  await guests.provision(guest, new Set(["agent"]));
-  const { path } = await storage.activate(volume);
-  const isClean = async (disk: string) => !(await sh(`dumpe2fs -h ${disk}`)).includes("needs_recovery");
-  const type = async (line: string) => {
-    const input = `${line} && echo done-$((6*7))\n`;
+if (LONG)
+  test("the guest agent freezes the file system for a snapshot, and it is always thawed", {
+    skip,
+    timeout: 240_000,
+  }, async () => {
+    const volume = { storage: "tank", vmid: 100, volume: "agent", sizeBytes: 48 * MIB };
+    const guest = { ...web1, volumes: [volume], spec: { ...web1.spec, image: "tiny-agent.raw", agent: "Enabled" } };
+    await guests.provision(guest, new Set(["agent"]));
+    const { path } = await storage.activate(volume);
+    const isClean = async (disk: string) => !(await sh(`dumpe2fs -h ${disk}`)).includes("needs_recovery");
+    const type = async (line: string) => {
+      const input = `${line} && echo done-$((6*7))\n`;
+      await sh(`truncate -s 0 ${FOLDER}/console.log`);
+      const terminal = connect(host.path(`${FOLDER}/console.sock`)).resume();
+      terminal.write(input);
+      await consoleSays("done-42").finally(() => terminal.destroy());
+    };
+    await sh(`rm -f ${FOLDER}/console.log`);
+    await start(guest);
+    await consoleSays("READY");
+    await type("until ls -l /proc/$(pidof qemu-ga)/fd | grep vport; do sleep 1; done");
+    assert.equal(await isClean(path), false);
+
+    const letGo = await patient().quiesce(guest, "Freeze");
+    await zfs.zfs("snapshot", "tank/guests/vm-100-agent@frozen");
+    assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 0 ms" });
+    assert.equal(await isClean(path), false);
+    await zfs.zfs("clone", "-o", "mountpoint=/run/frozen", "tank/guests/vm-100-agent@frozen", "tank/guests/frozen");
+    assert.equal(await isClean("/run/frozen/disk.raw"), true);
+    await sh("e2fsck -fn /run/frozen/disk.raw");
+
+    const killed = fork(join(import.meta.dirname, "../testing/killed-in-hold.ts"), [
+      host.path("/"),
+      JSON.stringify(guest),
+    ]);
+    assert.deepEqual(await once(killed, "exit"), [null, "SIGKILL"]);
+    assert.deepEqual([(await stateOf(guest)).state, await isClean(path)], ["Paused", true]);
+    assert.deepEqual(await patient().resumeForgotten(), ["lab.web1"]);
+
+    // The freeze works only after it was given up. Nobody looks for forgotten guests here.
+    await type("printf '#!/bin/sh\\n[ $1 = thaw ] && echo THAWED >/dev/console || sleep 2' >/etc/freeze-hook");
     await sh(`truncate -s 0 ${FOLDER}/console.log`);
-    const terminal = connect(host.path(`${FOLDER}/console.sock`)).resume();
-    terminal.write(input);
-    await consoleSays("done-42").finally(() => terminal.destroy());
-  };
-  await sh(`rm -f ${FOLDER}/console.log`);
-  await start(guest);
-  await consoleSays("READY");
-  await type("until ls -l /proc/$(pidof qemu-ga)/fd | grep vport; do sleep 1; done");
-  assert.equal(await isClean(path), false);
-
-  const letGo = await patient().quiesce(guest, "Freeze");
-  await zfs.zfs("snapshot", "tank/guests/vm-100-agent@frozen");
-  assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 0 ms" });
-  assert.equal(await isClean(path), false);
-  await zfs.zfs("clone", "-o", "mountpoint=/run/frozen", "tank/guests/vm-100-agent@frozen", "tank/guests/frozen");
-  assert.equal(await isClean("/run/frozen/disk.raw"), true);
-  await sh("e2fsck -fn /run/frozen/disk.raw");
-
-  const killed = fork(join(import.meta.dirname, "../testing/killed-in-hold.ts"), [
-    host.path("/"),
-    JSON.stringify(guest),
-  ]);
-  assert.deepEqual(await once(killed, "exit"), [null, "SIGKILL"]);
-  assert.deepEqual([(await stateOf(guest)).state, await isClean(path)], ["Paused", true]);
-  assert.deepEqual(await patient().resumeForgotten(), ["lab.web1"]);
-
-  // The freeze works only after it was given up. Nobody looks for forgotten guests here.
-  await type("printf '#!/bin/sh\\n[ $1 = thaw ] && echo THAWED >/dev/console || sleep 2' >/etc/freeze-hook");
-  await sh(`truncate -s 0 ${FOLDER}/console.log`);
-  assert.match((await (await guests.quiesce(guest, "Freeze"))()).note, /paused .* not frozen: .* did not answer/);
-  await consoleSays("THAWED");
-  await type("touch /data/written");
-});
+    assert.match((await (await guests.quiesce(guest, "Freeze"))()).note, /paused .* not frozen: .* did not answer/);
+    await consoleSays("THAWED");
+    await type("touch /data/written");
+  });
 
 test("a machine runs on a block device as its own user, who keeps no way to open it", { skip }, async (t) => {
   const link = `/dev/quorate-test-${process.pid}`;
@@ -399,35 +401,36 @@ describe("a start is refused", { skip }, () => {
   });
 });
 
-test("a guest that prints without end fills what is its own, and nothing of the host", { skip }, async () => {
-  // Whoever is root in it: its first process writes to the console for ever.
-  const loud = {
-    ...web1,
-    spec: { ...web1.spec, commandLine: "console=ttyS0 mitigations=off rdinit=/bin/busybox -- yes" },
-  };
-  const [size, used] = ["size", "used"].map(
-    (field) => async (path: string) =>
-      Number((await sh(`df --block-size=1K --output=${field} ${path}`)).split("\n").at(-1)),
-  ) as [(path: string) => Promise<number>, (path: string) => Promise<number>];
-  await start(loud);
-  assert.equal(await size(FOLDER), 1024);
-  const before = await used("/run");
-  await until("its folder is full", async () => (await used(FOLDER)) >= 1000, 120_000);
-  assert.ok((await used("/run")) - before < 64, "the host's own /run has what it had");
-  assert.equal((await stateOf(loud)).state, "Running", "and it runs on");
-  await (await guests.quiesce(loud, "Pause"))();
+if (LONG)
+  test("a guest that prints without end fills what is its own, and nothing of the host", { skip }, async () => {
+    // Whoever is root in it: its first process writes to the console for ever.
+    const loud = {
+      ...web1,
+      spec: { ...web1.spec, commandLine: "console=ttyS0 mitigations=off rdinit=/bin/busybox -- yes" },
+    };
+    const [size, used] = ["size", "used"].map(
+      (field) => async (path: string) =>
+        Number((await sh(`df --block-size=1K --output=${field} ${path}`)).split("\n").at(-1)),
+    ) as [(path: string) => Promise<number>, (path: string) => Promise<number>];
+    await start(loud);
+    assert.equal(await size(FOLDER), 1024);
+    const before = await used("/run");
+    await until("its folder is full", async () => (await used(FOLDER)) >= 1000, 120_000);
+    assert.ok((await used("/run")) - before < 64, "the host's own /run has what it had");
+    assert.equal((await stateOf(loud)).state, "Running", "and it runs on");
+    await (await guests.quiesce(loud, "Pause"))();
 
-  await guests.upkeep();
-  assert.ok((await used(FOLDER)) < 700, "there is room again for what comes next");
-  assert.equal(
-    await sh(`stat -c %s ${FOLDER}/console.log.1`),
-    String(256 * 1024),
-    "and the end of what it said before is kept",
-  );
-  await until("it is heard again", async () => Number(await sh(`stat -c %s ${FOLDER}/console.log`)) > 0);
-  const log = await sh(`readlink -f ${FOLDER}/qemu.log`);
-  assert.equal(log, `${FOLDER}/qemu.log`, "what QEMU itself says is in the same room");
-});
+    await guests.upkeep();
+    assert.ok((await used(FOLDER)) < 700, "there is room again for what comes next");
+    assert.equal(
+      await sh(`stat -c %s ${FOLDER}/console.log.1`),
+      String(256 * 1024),
+      "and the end of what it said before is kept",
+    );
+    await until("it is heard again", async () => Number(await sh(`stat -c %s ${FOLDER}/console.log`)) > 0);
+    const log = await sh(`readlink -f ${FOLDER}/qemu.log`);
+    assert.equal(log, `${FOLDER}/qemu.log`, "what QEMU itself says is in the same room");
+  });
 
 function newestImages(): string | undefined {
   const cache = process.env.QUORATE_CACHE ?? join(homedir(), ".cache/quorate");
