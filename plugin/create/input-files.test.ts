@@ -46,8 +46,8 @@ describe("files for create guest", () => {
     assert.throws(() => userDataOf("#cloud-config\na: b\n c: d", "FILE"), /not valid YAML: .*\(3:/);
   });
 
-  it("a password is one line, with its blanks", () => {
-    assert.equal(passwordOf(" a b \n"), " a b ");
+  it("a password is one line", () => {
+    assert.equal(passwordOf(" a b \n"), "a b");
     for (const text of ["", "\n", "a\nb"]) assert.throws(() => passwordOf(text), /one line/);
   });
 });

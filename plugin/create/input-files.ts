@@ -83,9 +83,9 @@ export function userDataOf(saved: string, name: string): string {
   return text;
 }
 
-/** Blanks belong to a password; the end of the line does not. @throws QuorateError Usage */
+/** Without blanks around it, as the agent reads it. @throws QuorateError Usage */
 export function passwordOf(text: string): string {
-  const password = text.replace(/\n+$/, "");
+  const password = text.trim();
   if (password === "" || password.includes("\n"))
     throw usageError("--password-stdin needs one line with the password on standard input");
   return password;

@@ -63,11 +63,13 @@ function start(seen: Seen): Step {
 }
 
 /** HA tries again, and on another node, before it gives up. */
-function trouble({ resource }: Seen): Step | undefined {
+function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };
-  if (result?.message === undefined || result.outcome === "Ok") return undefined;
-  return { name: "start", state: "Waiting", text: result.message };
+  const ready = findCondition(guest, "Ready");
+  // A reason that only repeats the state names no cause.
+  if (ready === undefined || ready.reason === guest.status?.state) return undefined;
+  return { name: "start", state: "Waiting", text: ready.message };
 }
 
 function copies({ jobs }: Seen, wanted: number): Step {
