@@ -11,7 +11,9 @@ export interface Batch {
   readonly files: readonly string[];
   readonly concurrency: number;
   readonly env?: Readonly<Record<string, string>>;
-  /** Its output is shown when it has ended, and others come first on the processors. */
+  /** Its output is shown when it has ended. */
+  readonly isQuiet?: boolean;
+  /** Others come first on the processors. */
   readonly isBackground?: boolean;
 }
 
@@ -38,12 +40,13 @@ const FILE_TIMEOUT_MS = 90 * 60_000;
 /** A batch in the background gets a tenth of a processor that others want, and all of one that they don't. */
 const BACKGROUND_NICE = 10;
 
-export async function runBatch({ name, files, concurrency, env, isBackground = false }: Batch): Promise<BatchResult> {
+export async function runBatch(batch: Batch): Promise<BatchResult> {
+  const { name, files, concurrency, env, isQuiet = false, isBackground = false } = batch;
   const started = Date.now();
   const [text, out, costs] = [emptyFile(`${name}.txt`), emptyFile(`${name}.jsonl`), emptyFile(`${name}.costs.jsonl`)];
   if (files.length === 0) return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [] };
-  if (!isBackground) console.log(`\n=== ${name} tests`);
-  const log = isBackground ? openSync(text, "w") : "inherit";
+  if (!isQuiet) console.log(`\n=== ${name} tests`);
+  const log = isQuiet ? openSync(text, "w") : "inherit";
   const child = spawn(
     process.execPath,
     [

@@ -11,26 +11,31 @@ import { TEST_FILES } from "./files.ts";
 import { isInMakeTest, TIERS, type Tier, tierOf } from "./tiers.ts";
 import { filesOf, TOPICS, topicsNamed } from "./topics.ts";
 
-/** These tiers mostly wait for real timeouts. The others run beside them with a lower priority, so that no timeout is missed. */
-const WAITING: readonly Tier[] = ["lab", "host"];
-const CONCURRENCY: Readonly<Record<Tier, number>> = { unit: 2, api: 2, model: 1, host: 1, lab: 1 };
+const CONCURRENCY: Readonly<Record<Tier, number>> = { unit: 2, api: 2, model: 1, host: 2, lab: 1 };
+/** These mostly wait for real processes. The lab has real watchdogs, so nothing of equal priority runs beside it. */
+const WAITING: readonly (readonly Tier[])[] = [["lab"], ["host", "api"]];
+/** These only compute, and take what the others leave of the processors. */
+const COMPUTING: readonly (readonly Tier[])[] = [["unit"], ["model"]];
 
-/** Batches of one lane run one after the other; lanes run side by side. */
-type Lane = readonly Batch[];
+/** Lanes run side by side. The stages of a lane run one after the other, and the batches of a stage side by side. */
+type Lane = readonly (readonly Batch[])[];
 
 function lanesOfTiers(asked: readonly string[]): Lane[] {
   const unknown = asked.filter((name) => !TIERS.some((tier) => tier === name));
   if (unknown.length > 0) refuse(`no tier "${unknown.join(", ")}"; there are ${TIERS.join(", ")}`);
   const isAsked = (tier: Tier) => asked.length === 0 || asked.includes(tier);
   const files = TEST_FILES.filter(isInMakeTest);
-  const batchOf = (tier: Tier): Batch => ({
-    name: tier,
-    files: files.filter((file) => tierOf(file) === tier),
-    concurrency: CONCURRENCY[tier],
-  });
-  const waiting = WAITING.filter(isAsked).map(batchOf);
-  const computing = TIERS.filter((tier) => isAsked(tier) && !WAITING.includes(tier)).map(batchOf);
-  return [computing.map((batch) => ({ ...batch, isBackground: waiting.length > 0 })), waiting];
+  const laneOf = (stages: typeof WAITING, isBackground: boolean): Lane =>
+    stages.map((stage) =>
+      stage.filter(isAsked).map((tier, index) => ({
+        name: tier,
+        files: files.filter((file) => tierOf(file) === tier),
+        concurrency: CONCURRENCY[tier],
+        isBackground,
+        isQuiet: isBackground || index > 0,
+      })),
+    );
+  return [laneOf(COMPUTING, WAITING.flat().some(isAsked)), laneOf(WAITING, false)];
 }
 
 function laneOfTopics(asked: readonly string[]): Lane {
@@ -39,12 +44,14 @@ function laneOfTopics(asked: readonly string[]): Lane {
   const names = (asked.length === 0 ? ["all"] : asked).flatMap(topicsNamed);
   return Object.entries(TOPICS)
     .filter(([name]) => names.includes(name))
-    .map(([name, topic]) => ({
-      name: `long-${name}`,
-      files: filesOf(topic),
-      concurrency: 1,
-      env: { ...topic.env, QUORATE_LONG: "1" },
-    }));
+    .map(([name, topic]) => [
+      {
+        name: `long-${name}`,
+        files: filesOf(topic),
+        concurrency: 1,
+        env: { ...topic.env, QUORATE_LONG: "1" },
+      },
+    ]);
 }
 
 function listOfTopics(): string {
@@ -60,7 +67,7 @@ function refuse(message: string): never {
 
 async function runLane(lane: Lane): Promise<BatchResult[]> {
   const ended: BatchResult[] = [];
-  for (const batch of lane) ended.push(await runBatch(batch));
+  for (const stage of lane) ended.push(...(await Promise.all(stage.map(runBatch))));
   return ended;
 }
 
@@ -70,7 +77,7 @@ if (words[0] === "--topics") {
   process.exit(0);
 }
 const lanes = words[0] === "--long" ? [laneOfTopics(words.slice(1))] : lanesOfTiers(words);
-const tiersToRun = lanes.flat().flatMap(({ files }) => files.map(tierOf));
+const tiersToRun = lanes.flat(2).flatMap(({ files }) => files.map(tierOf));
 if (tiersToRun.some((tier) => tier !== "unit" && tier !== "api")) await ensureHostPackages();
 
 const ended = (await Promise.all(lanes.map(runLane))).flat();

@@ -26,8 +26,8 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   return {
     [`${storage}-runs`]: { about: `replication runs ${on}`, also: replication("run", "removal", "guest-mark"), env },
     [`${storage}-cases`]: { about: `corner cases of replication ${on}`, also: replication("cases"), env },
-    [`${storage}-copies`]: { about: `copies on several nodes ${on}`, also: replication("copies"), env },
-    [`${storage}-killed`]: { about: `killed transfers ${on}`, also: replication("killed"), env },
+    [`${storage}-copies`]: { about: `copies on several nodes ${on}`, only: replication("copies"), env },
+    [`${storage}-killed`]: { about: `killed transfers ${on}`, only: replication("killed"), env },
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
       only: replication("kernel-zfs"),
@@ -37,7 +37,8 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   };
 }
 
-const ON_EACH_STORAGE = replication("run", "cases", "copies", "killed", "removal", "guest-mark");
+const FEW_RUNS = replication("run", "cases", "removal", "guest-mark");
+const MANY_RUNS = replication("copies", "killed");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
   model: { about: "the fencing model, with many faults", also: ["e2e/test/fencing.model.test.ts"] },
@@ -60,16 +61,44 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
   },
   corosync: {
-    about: "real corosync: random configurations and changes of members",
+    about: "real corosync: random configurations, key rotation, import and changes of networks",
+    only: [
+      "agent/membership/rotation.host.test.ts",
+      "agent/corosync/lost-address.host.test.ts",
+      "controllers/membership/import-conf.host.test.ts",
+      "controllers/membership/networks.host.test.ts",
+    ],
     also: ["corosync/conf/corosync-conf.host.test.ts"],
   },
-  replication: { about: "replication on ZFS in user space", also: ON_EACH_STORAGE },
-  btrfs: { about: "replication on btrfs", also: ON_EACH_STORAGE, env: { QUORATE_STORAGE: "btrfs" } },
+  replication: {
+    about: "replication on ZFS in user space, with killed transfers and several copies",
+    only: MANY_RUNS,
+    also: FEW_RUNS,
+  },
+  btrfs: { about: "replication on btrfs", only: MANY_RUNS, also: FEW_RUNS, env: { QUORATE_STORAGE: "btrfs" } },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
-  lab: { about: "the lab's own faults, and an agent outside Kubernetes", only: labs("lab", "systemd-host") },
+  machines: {
+    about: "QEMU guests with every kind of hardware, and their guest agent",
+    also: ["agent/guests/qemu/machine.host.test.ts", "agent/guests/qemu/qemu.host.test.ts"],
+  },
+  packages: {
+    about: "the container image and the other packages, installed and used",
+    only: ["image/index.host.test.ts"],
+  },
+  lab: {
+    about: "the test equipment itself: builds, control planes and the lab's faults",
+    only: [
+      "tools/index.api.test.ts",
+      "kube/testing/control-plane/index.api.test.ts",
+      "kube/testing/control-plane/namespace.host.test.ts",
+      "lab/watchdog.host.test.ts",
+      ...labs("lab"),
+    ],
+  },
+  "systemd-host": { about: "an agent outside Kubernetes", only: labs("systemd-host") },
   engine: { about: "restarts, maintenance, shutdown policies and forced moves", only: labs("engine", "forced-move") },
   outages: { about: "outages of the API server, agents, keepers and hosts", only: labs("outages") },
   isolation: { about: "hosts without the cluster's network, and fence devices", only: labs("isolation", "last-words") },

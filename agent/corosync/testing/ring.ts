@@ -85,7 +85,8 @@ export async function until(
   const started = systemClock.elapsedMs();
   while (!(await condition())) {
     if (systemClock.elapsedMs() - started > limitMs) throw new Error(`not within ${limitMs} ms: ${what}. ${explain()}`);
-    await systemClock.sleep(25);
+    // A look starts programs on each node.
+    await systemClock.sleep(150);
   }
   return systemClock.elapsedMs() - started;
 }
