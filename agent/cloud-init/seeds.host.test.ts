@@ -182,7 +182,10 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
 
   it("a guest that has run starts without a deleted Secret, as the same instance", async () => {
     await admin.delete(SECRETS, { namespace, name: "web1" });
-    const read = await seedOf({ ...(await declare(REFERENCES)), status: { vmid: 100, startTime: "2030-01-01T00:00:00Z" } });
+    const read = await seedOf({
+      ...(await declare(REFERENCES)),
+      status: { vmid: 100, startTime: "2030-01-01T00:00:00Z" },
+    });
     assert.equal(parsed(await read("meta-data"))["instance-id"], "lab.web1.100");
     assert.equal(String(await read("network-config")), "version: 2\n");
     assert.match(events.at(-1)?.note ?? "", /Secret "web1" does not exist.*starts without its userData/);

@@ -104,7 +104,11 @@ export class Imports {
     });
   }
 
-  async #import(job: Import, way: "download" | "upload" | "copy", fill: (path: string) => Promise<void>): Promise<void> {
+  async #import(
+    job: Import,
+    way: "download" | "upload" | "copy",
+    fill: (path: string) => Promise<void>,
+  ): Promise<void> {
     const folder = await this.#store.begin(job.key);
     try {
       const room = () => this.#store.requireRoom(0);
