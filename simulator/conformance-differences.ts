@@ -61,40 +61,19 @@ export const DIFFERENCES: readonly Difference[] = [
     },
   },
   {
-    why: "Simulated hosts report the load of each guest, but no total. So the dynamic scheduler sees no imbalance.",
-    isUnintended: true,
+    why: "Balancing has rounds of 10 s, not 20 s, and moves guests by a restart. So it acts sooner, and may choose other moves.",
     ends: {
-      "crs-dynamic-auto-rebalance-topsis2": {
-        "vm:101": "Started on node1, runs on node1",
-        "vm:102": "Started on node1, runs on node1",
-      },
       "crs-dynamic-auto-rebalance-topsis3": {
-        "vm:103": "Started on node2, runs on node2",
-        "vm:105": "Started on node3, runs on node3",
+        "vm:107": "Started on node1, runs on node1",
       },
       "crs-dynamic-auto-rebalance3": {
         "vm:103": "Started on node2, runs on node2",
+        "vm:104": "Started on node3, runs on node3",
+        "vm:105": "Started on node2, runs on node2",
+        "vm:106": "Started on node1, runs on node1",
       },
-      "crs-dynamic-constrained-auto-rebalance2": {
-        "vm:101": "Started on node1, runs on node1",
-        "vm:102": "Started on node1, runs on node1",
-      },
-      "crs-dynamic-constrained-auto-rebalance3": {
-        "vm:101": "Started on node1, runs on node1",
-        "vm:102": "Started on node1, runs on node1",
-        "vm:103": "Started on node1, runs on node1",
-      },
-    },
-  },
-  {
-    why: "Two keep-together sets must be apart by one guest of each. The other guests of both sets may share a node, and the sets then stay split.",
-    isUnintended: true,
-    ends: {
-      "resource-affinity-strict-mixed4": {
-        "vm:102": "Started on node2, runs on node2",
-        "vm:103": "Started on node2, runs on node2",
-        "vm:202": "Started on node2, runs on node2",
-        "vm:203": "Started on node2, runs on node2",
+      "crs-dynamic-auto-rebalance4": {
+        "vm:105": "Started on node2, runs on node2",
       },
     },
   },

@@ -17,6 +17,7 @@ export const REFERENCE_POLICY: CrmPolicy = {
   startWaitsForAgents: false,
   pausesAfterFailure: false,
   moveClearsHome: false,
+  apartHoldsForSets: false,
   homeOutlastsFailedMove: false,
   fenceCoversMembers: false,
   partnersOnTheWayBlock: false,

@@ -110,7 +110,9 @@ function usageOf(guests: GuestWatch, { usage }: SimulatedGuests): NodeUsage {
     const { cpu, memory } = usage(name);
     return { name, cpuMillicores: cpu * 1000, memoryBytes: memory };
   });
-  return { measurementTime: MEASURED, guests: here };
+  const sum = (what: "cpuMillicores" | "memoryBytes") => here.reduce((all, guest) => all + guest[what], 0);
+  const total = { cpuMillicores: sum("cpuMillicores"), memoryBytes: sum("memoryBytes") };
+  return { measurementTime: MEASURED, ...total, guests: here };
 }
 
 /** Nothing is decided by it. */

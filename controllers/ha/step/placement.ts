@@ -113,8 +113,8 @@ function newestData(id: string, candidates: readonly string[], world: World): re
 
 /** Leaves out nodes with a guest that it must be apart from. A moving guest counts on both of its nodes. */
 export function keepApart(id: string, candidates: readonly string[], world: World): readonly string[] {
-  const partners = world.rules.apart.get(id);
-  if (!partners) return candidates;
+  const set = world.policy.apartHoldsForSets ? (world.rules.together.get(id) ?? []) : [];
+  const partners = [id, ...set].flatMap((member) => world.rules.apart.get(member) ?? []);
   const taken = new Set(partners.flatMap((partner) => placesOf(partner, world)));
   return taken.size === 0 ? candidates : candidates.filter((node) => !taken.has(node));
 }

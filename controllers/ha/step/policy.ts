@@ -35,6 +35,8 @@ export interface CrmPolicy {
   readonly homeOutlastsFailedMove: boolean;
   /** The guests of a node in `Fence` wait for the fence, also when the node is a member again. */
   readonly fenceCoversMembers: boolean;
+  /** A guest also avoids what any guest of its keep-together set must avoid. Otherwise the set can stay split for ever. */
+  readonly apartHoldsForSets: boolean;
   /** A partner that is on its way to a node blocks it too, not only one that is there. */
   readonly partnersOnTheWayBlock: boolean;
   /** While HA is disarmed, all guests are left alone, not only those that could be frozen. */
@@ -58,6 +60,7 @@ export const QUORATE_POLICY: CrmPolicy = {
   startWaitsForAgents: true,
   pausesAfterFailure: true,
   moveClearsHome: true,
+  apartHoldsForSets: true,
   homeOutlastsFailedMove: true,
   fenceCoversMembers: true,
   partnersOnTheWayBlock: true,
