@@ -18,12 +18,12 @@ annotations:
     - {kind: Cluster, version: v1alpha1, name: clusters.quorate.dev, displayName: Cluster, description: "A corosync cluster; everything in its namespace belongs to it"}
     - {kind: ClusterNode, version: v1alpha1, name: clusternodes.quorate.dev, displayName: Cluster node, description: "A host of the cluster"}
     - {kind: Guest, version: v1alpha1, name: guests.quorate.dev, displayName: Guest, description: "A virtual machine or a service on a host"}
+    - {kind: GuestImage, version: v1alpha1, name: guestimages.quorate.dev, displayName: Guest image, description: "A disk image or an ISO for machines"}
     - {kind: HAResource, version: v1alpha1, name: haresources.quorate.dev, displayName: HA resource, description: "Keeps a guest in the requested state, on another host if its own dies"}
     - {kind: HAGroup, version: v1alpha1, name: hagroups.quorate.dev, displayName: HA group, description: "Nodes with priorities for HA resources"}
     - {kind: HARule, version: v1alpha1, name: harules.quorate.dev, displayName: HA rule, description: "Affinity of HA resources to nodes or to each other"}
     - {kind: ReplicationJob, version: v1alpha1, name: replicationjobs.quorate.dev, displayName: Replication job, description: "Scheduled replication of a guest's volumes to another node"}
     - {kind: ReplicationPolicy, version: v1alpha1, name: replicationpolicies.quorate.dev, displayName: Replication policy, description: "Replicates all guests with certain labels"}
-    - {kind: GuestImage, version: v1alpha1, name: guestimages.quorate.dev, displayName: Guest image, description: "A disk image or an ISO for machines"}
     - {kind: RecoveryPoint, version: v1alpha1, name: recoverypoints.quorate.dev, displayName: Recovery point, description: "Data that a failover left behind"}
     - {kind: HAPolicy, version: v1alpha1, name: hapolicies.quorate.dev, displayName: HA policy, description: "Puts all guests with certain labels under HA"}
     - {kind: Migration, version: v1alpha1, name: migrations.quorate.dev, displayName: Migration, description: "One move of a guest to another node"}
