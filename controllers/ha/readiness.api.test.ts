@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { CrmWorlds } from "./testing/index.ts";
 
@@ -9,7 +10,7 @@ const skip = whyNoControlPlane() ?? false;
 describe("the Ready condition of a guest under HA", { skip }, () => {
   let worlds: CrmWorlds;
   before(async () => {
-    worlds = await CrmWorlds.start();
+    worlds = await CrmWorlds.start(sharedApi);
   });
   after(async () => {
     await worlds?.stop();

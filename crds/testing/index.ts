@@ -2,7 +2,7 @@
  * For the tests of this folder: a real API server that serves the API, and manifests applied to it with kubectl.
  */
 import { join } from "node:path";
-import { type ControlPlane, startControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, openControlPlane, startControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { API_VERSION } from "../index.ts";
 import type { Manifest, Row } from "../testdata/table.ts";
@@ -13,6 +13,16 @@ export async function startApi(): Promise<ControlPlane> {
   await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "..")]);
   await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
   return controlPlane;
+}
+
+/**
+ * As `startApi`, but in `make test` it is one server for all files that ask, and `stop()` leaves it running. The caller must keep to namespaces
+ * whose names no other file uses.
+ */
+export async function sharedApi(): Promise<ControlPlane> {
+  const name = process.env.QUORATE_SHARED_API;
+  const shared = name === undefined ? undefined : openControlPlane(name);
+  return shared === undefined ? startApi() : Object.assign(shared, { stop: async () => undefined });
 }
 
 /** What `kubectl` says when it fails; undefined when it succeeds. */

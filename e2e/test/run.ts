@@ -5,6 +5,7 @@
  *        node e2e/test/run.ts --long [TOPIC ...]                     topics of `make test-long` (default: all)
  *        node e2e/test/run.ts --topics                               lists the topics
  */
+import { join } from "node:path";
 import { ensureHostPackages } from "../../lab/index.ts";
 import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
 import { TEST_FILES } from "./files.ts";
@@ -31,6 +32,7 @@ function lanesOfTiers(asked: readonly string[]): Lane[] {
         name: tier,
         files: files.filter((file) => tierOf(file) === tier),
         concurrency: CONCURRENCY[tier],
+        ...(tier === "api" && { setup: join(import.meta.dirname, "shared-api.ts") }),
         isBackground,
         isQuiet: isBackground || index > 0,
       })),

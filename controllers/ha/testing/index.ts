@@ -127,8 +127,9 @@ export class CrmWorlds {
     this.#server = server;
   }
 
-  static async start(): Promise<CrmWorlds> {
-    const controlPlane = await startApi();
+  /** @param openApi `sharedApi` saves the start of a server */
+  static async start(openApi: () => Promise<ControlPlane> = startApi): Promise<CrmWorlds> {
+    const controlPlane = await openApi();
     return new CrmWorlds(controlPlane, await realServer(controlPlane));
   }
 

@@ -87,8 +87,9 @@ export class LocalControlPlane implements ControlPlane {
 
   async kubeconfigFor(user: User): Promise<string> {
     const files = layout(this.folder);
+    // Processes that share a control plane must not write the same file.
     const key = createHash("sha256")
-      .update(JSON.stringify([user.name, user.groups]))
+      .update(JSON.stringify([user.name, user.groups, process.pid]))
       .digest("hex")
       .slice(0, 12);
     const file = join(files.kubeconfigs, key);
