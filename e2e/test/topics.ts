@@ -77,8 +77,6 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   btrfs: { about: "replication on btrfs", only: MANY_RUNS, also: FEW_RUNS, env: { QUORATE_STORAGE: "btrfs" } },
   images: { about: "all formats of images, and downloads through a proxy", also: ["agent/images/images.host.test.ts"] },
-  replication: { about: "replication on ZFS in user space", also: ON_EACH_STORAGE },
-  btrfs: { about: "replication on btrfs", also: ON_EACH_STORAGE, env: { QUORATE_STORAGE: "btrfs" } },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
