@@ -8,7 +8,6 @@ export type {
   GuestStatus,
   LetGo,
   Media,
-  Quiescer,
   Suspects,
 } from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";
