@@ -33,7 +33,7 @@ export interface TunnelOptions {
 export async function listenAtRelay(options: TunnelOptions): Promise<{ accepted: Promise<Duplex> }> {
   const link = await linkOf(await dial("listen", options), options.signal);
   const server = createServer({ ...TLS, handshakeTimeout: HANDSHAKE_MS, pskCallback: () => options.secret.psk });
-  server.on("tlsClientError", (error) => server.emit("error", error));
+  server.on("tlsClientError", (error) => server.emit("error", error)).on("error", () => {});
   const secured = once(server, "secureConnection").then(([socket]) => socket as TLSSocket);
   server.emit("connection", link);
   const accepted = handshake(link, secured);

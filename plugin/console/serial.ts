@@ -22,6 +22,7 @@ export async function serialConsole(place: Omit<Place, "signal">, name: string, 
   const use = async (tunnel: Duplex) => {
     tunnel.pipe(stdout, { end: false });
     await attach(tunnel);
+    tunnel.unpipe(stdout);
   };
   if (stdin.isTTY) stderr.write("Leave with Ctrl-]. Press Enter for a prompt.");
   try {
