@@ -12,6 +12,7 @@ export interface ValidationRule {
   messageExpression?: string;
   fieldPath?: string;
   reason?: string;
+  optionalOldSelf?: boolean;
 }
 
 /** The part of a structural schema that the definitions use. */
@@ -34,6 +35,7 @@ export interface Schema {
   maxItems?: number;
   maxProperties?: number;
   "x-kubernetes-validations"?: ValidationRule[];
+  "x-kubernetes-preserve-unknown-fields"?: boolean;
   "x-kubernetes-list-type"?: "map" | "set" | "atomic";
   "x-kubernetes-list-map-keys"?: string[];
 }

@@ -1,6 +1,7 @@
 /**
  * Turns the schemas into the reference of the users' guide: one page a kind, with every field, its rules and the columns.
  */
+import { FORMER_NAMES, FORMER_SHORT_NAMES, remedyOf } from "./former-names.ts";
 import { type CrdManifest, type Schema, schemaOf } from "./manifests.ts";
 
 const generated = "<!-- Generated from crds/*.yaml by `node crds/generate.ts`. Do not edit. -->";
@@ -9,7 +10,26 @@ const generated = "<!-- Generated from crds/*.yaml by `node crds/generate.ts`. D
 export function renderReference(manifests: CrdManifest[]): Map<string, string> {
   const pages = new Map([["README.md", overview(manifests)]]);
   for (const manifest of manifests) pages.set(fileName(manifest), page(manifest));
-  return pages;
+  return pages.set("former-names.md", formerNames());
+}
+
+function formerNames(): string {
+  const rows = Object.entries(FORMER_NAMES).flatMap(([kind, formers]) =>
+    formers.map((former) => `| ${kind} | ${former.path} | ${remedyOf(former)} |`),
+  );
+  const short = Object.entries(FORMER_SHORT_NAMES).map(([kind, name]) => `\`${name}\` (${kind})`);
+  return lines(
+    generated,
+    "",
+    "# Former names",
+    "",
+    "[Versions](../versions.md) says how these are translated and converted.",
+    `The short names ${short.join(", ")} still work.`,
+    "",
+    "| kind | former field | what to do |",
+    "|---|---|---|",
+    ...rows,
+  );
 }
 
 function fileName(manifest: CrdManifest): string {
@@ -36,6 +56,8 @@ function overview(manifests: CrdManifest[]): string {
     "| kind | names | what it is |",
     "|---|---|---|",
     ...rows,
+    "",
+    "[Former names](former-names.md) lists the deprecated fields.",
   );
 }
 

@@ -1,10 +1,16 @@
 /**
- * Copies what is made from crds/ into the chart: helm packages only files inside of it. Run it after each change there:
+ * Copies what is made from crds/ into the chart, because helm packages only files inside of it, and adds the former names.
+ * Run it after each change there:
  *
  *     node charts/quorate/generate.ts
  */
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { dump } from "js-yaml";
+import { FORMER_NAMES } from "../../crds/former-names.ts";
+import { withFormerNames } from "../../crds/former-names-definitions.ts";
+import { renderChecks, renderTranslation } from "../../crds/former-names-policies.ts";
+import { crdManifests } from "../../crds/manifests.ts";
 
 const chart = import.meta.dirname;
 const source = join(chart, "../../crds");
@@ -22,12 +28,19 @@ export function generatedFiles(): Map<string, string> {
       files.set(`${target}/${basename(file)}`, HEADER + readFileSync(join(folder, file), "utf8"));
     }
   }
+  const manifests = crdManifests();
+  for (const manifest of manifests.filter(({ spec }) => spec.names.kind in FORMER_NAMES)) {
+    const text = dump(withFormerNames(manifest), { lineWidth: 150, noRefs: true });
+    files.set(`files/crds/${manifest.spec.names.singular}.yaml`, HEADER + text);
+  }
+  files.set("files/admission/former-names.yaml", HEADER + renderChecks(manifests));
+  files.set("files/translation/former-names.yaml", HEADER + renderTranslation(manifests));
   return files;
 }
 
 /** The same files as they are in the chart now. */
 export function presentFiles(): Map<string, string> {
-  const paths = Object.keys(COPIED).flatMap((folder) => globSync(`${folder}/*.yaml`, { cwd: chart }));
+  const paths = globSync("files/*/*.yaml", { cwd: chart });
   return new Map(paths.sort().map((path) => [path, readFileSync(join(chart, path), "utf8")]));
 }
 
