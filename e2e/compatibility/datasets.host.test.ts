@@ -1,0 +1,47 @@
+/** The datasets, snapshots and marks of earlier releases, made again on real ZFS and opened by today's driver. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { startZfsFuseHost, zfsFuseMissing } from "../../agent/storage/testing/index.ts";
+import { openStorage } from "../../agent/storage/testing/open-storage.ts";
+import { fixtureOf } from "./fixtures.ts";
+import { FIRST, RELEASED } from "./release.ts";
+
+it("finds whose volume or copy each dataset is, and each snapshot's job and marks", {
+  skip: zfsFuseMissing(),
+}, async () => {
+  await using node = await startZfsFuseHost({ poolBytes: 128 * 1024 * 1024 });
+  const all = [RELEASED, FIRST].flatMap((commit) =>
+    Object.entries(fixtureOf(commit).hosts).map(([host, { datasets }]) => ({
+      parent: `tank/${commit}-${host}`,
+      datasets,
+    })),
+  );
+  for (const { parent, datasets } of all) {
+    await node.zfs("create", parent);
+    const recorded = Object.entries(datasets).filter(([name]) => name.startsWith("tank/guests/vm-"));
+    for (const [name, properties] of recorded) {
+      const options = Object.entries(properties).flatMap(([property, value]) => ["-o", `${property}=${value}`]);
+      await node.zfs(name.includes("@") ? "snapshot" : "create", ...options, name.replace("tank/guests", parent));
+    }
+    const [[name = "", marks = {}] = [], ...snapshots] = recorded;
+    const id = { vmid: Number(/vm-(\d+)-root$/.exec(name)?.[1]), volume: "root" };
+    const storage = openStorage(node.host, { name: "tank", type: "ZFS", dataset: parent });
+    assert.deepEqual(
+      (await storage.list()).map((volume) => volume.id),
+      [id],
+      parent,
+    );
+    const [state] = await storage.inspect([id]);
+    assert.ok(state?.guest !== undefined && snapshots.length > 0, parent);
+    assert.deepEqual(
+      [state.guest, state.replicaOf, state.tookOverAt?.toString()],
+      [marks["dev.quorate:guest"], marks["dev.quorate:replica"], marks["dev.quorate:took-over-at"]],
+      parent,
+    );
+    assert.deepEqual(
+      state.versions.map((version) => [`${name}@${version.name}`, version.job, version.newestOn?.join()]),
+      snapshots.map(([each, set]) => [each, /@quorate-(\d+-\d+)-/.exec(each)?.[1], set["dev.quorate:newest-on"]]),
+      parent,
+    );
+  }
+});

@@ -1,0 +1,46 @@
+/** What earlier releases stored, as record.ts has found it on a lab. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { KubeObject } from "../../kube/index.ts";
+
+export type StoredObject = KubeObject & { spec?: Record<string, unknown>; status?: Record<string, unknown> };
+
+export interface StoredOnHost {
+  /** Text by path. */
+  files: Record<string, string>;
+  /** The properties that are set on each ZFS dataset and snapshot, oldest snapshot first. */
+  datasets: Record<string, Record<string, string>>;
+}
+
+export interface Fixture {
+  /** The objects while web1 ran on n1, with copies on n2 and n3. */
+  running: StoredObject[];
+  /** The objects after n1 was cut off and web1 had started on n2. */
+  recovered: StoredObject[];
+  /** n1 before it was cut off, the others after the failover. */
+  hosts: Record<"n1" | "n2" | "n3", StoredOnHost>;
+  /** What `kubectl quorate ARGUMENTS -o json` printed after the failover. */
+  reports: Record<string, unknown>;
+}
+
+export function fixturePath(commit: string): string {
+  return join(import.meta.dirname, "fixtures", `${commit}.json`);
+}
+
+export function fixtureOf(commit: string): Fixture {
+  return JSON.parse(readFileSync(fixturePath(commit), "utf8")) as Fixture;
+}
+
+/**
+ * The places where `actual` lacks something that `wanted` has. It may have more.
+ * @param options.values false: only keys and types count
+ */
+export function missingIn(actual: unknown, wanted: unknown, options = { values: true }, path = ""): string[] {
+  if (wanted === undefined) return [];
+  if (typeof wanted === "object" && wanted !== null && typeof actual === "object" && actual !== null) {
+    const at = actual as Record<string, unknown>;
+    return Object.entries(wanted).flatMap(([key, value]) => missingIn(at[key], value, options, `${path}.${key}`));
+  }
+  const isSame = options.values ? actual === wanted : typeof actual === typeof wanted;
+  return isSame ? [] : [`${path} is ${JSON.stringify(actual)}, not ${JSON.stringify(wanted)}`];
+}
