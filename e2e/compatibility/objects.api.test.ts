@@ -173,7 +173,10 @@ describe("objects of earlier releases", { skip: whyNoControlPlane() ?? false, ti
     assert.deepEqual(versions(await renderChart("v1beta1")), new Set(["admissionregistration.k8s.io/v1beta1"]));
   });
 
-  for (const [namespace, apply] of [["client-side", "apply"], ["server-side", "apply --server-side"]] as const) {
+  for (const [namespace, apply] of [
+    ["client-side", "apply"],
+    ["server-side", "apply --server-side"],
+  ] as const) {
     it(`translates former names: kubectl ${apply}, again, diff, and removal`, async () => {
       const { stdout: served } = await kubectl("get --raw /apis/admissionregistration.k8s.io/v1");
       const policies = served.includes("MutatingAdmissionPolicy") ? chart : await renderChart("v1beta1");

@@ -11,8 +11,10 @@ spec:
     listKind: ClusterList
     plural: clusters
     singular: cluster
-    shortNames: [qcl]
-    categories: [quorate]
+    shortNames:
+      - qcl
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -65,7 +67,8 @@ spec:
           description: >-
             A group of hosts that form one corosync cluster. Everything else in its namespace belongs to it, so a namespace holds one Cluster. A
             second one has no effect (Ready=False, reason SecondCluster). Next, apply a ClusterNode for each host.
-          required: [spec]
+          required:
+            - spec
           x-kubernetes-validations:
             - rule: has(self.spec.clusterName) || self.metadata.name.size() <= 15
               fieldPath: .spec.clusterName
@@ -77,27 +80,27 @@ spec:
             - rule: has(self.spec.clusterName) || !self.metadata.name.contains('.')
               fieldPath: .spec.clusterName
               reason: FieldValueRequired
-              messageExpression: >-
-                'metadata.name "' + self.metadata.name + '" has a dot, which the name of a corosync cluster cannot have; set spec.clusterName'
+              messageExpression: '''metadata.name "'' + self.metadata.name + ''" has a dot, which the name of a corosync cluster cannot have; set spec.clusterName'''
               message: metadata.name has a dot, which the name of a corosync cluster cannot have; set spec.clusterName
             - rule: >-
-                (has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) ==
-                (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)
+                (has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName
+                : oldSelf.metadata.name)
               fieldPath: .spec.clusterName
               reason: FieldValueForbidden
               messageExpression: >-
-                'the cluster was created as "' + (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name) +
-                '" and its name cannot change; set it back, or make a new Cluster in another namespace'
+                'the cluster was created as "' + (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name) + '" and its name
+                cannot change; set it back, or make a new Cluster in another namespace'
               message: the name of a cluster cannot change; set it back, or make a new Cluster in another namespace
             - rule: >-
-                !has(self.status) || !has(self.status.storages) || (has(self.spec.storages) == has(oldSelf.spec.storages) && (!has(self.spec.storages) ||
-                self.spec.storages == oldSelf.spec.storages)) || !self.status.storages.exists(used, !has(self.spec.storages) || !self.spec.storages.exists(s, s.name == used.name &&
-                s.type == used.type && (has(s.dataset) ? s.dataset : has(s.path) ? s.path : '') == used.place))
+                !has(self.status) || !has(self.status.storages) || (has(self.spec.storages) == has(oldSelf.spec.storages) && (!has(self.spec.storages)
+                || self.spec.storages == oldSelf.spec.storages)) || !self.status.storages.exists(used, !has(self.spec.storages) ||
+                !self.spec.storages.exists(s, s.name == used.name && s.type == used.type && (has(s.dataset) ? s.dataset : has(s.path) ? s.path : '')
+                == used.place))
               fieldPath: .spec.storages
               reason: FieldValueForbidden
               message: >-
-                a storage stays as it is while guests have volumes there (status.storages says which); delete those guests first, or add another storage
-                beside it
+                a storage stays as it is while guests have volumes there (status.storages says which); delete those guests first, or add another
+                storage beside it
           properties:
             apiVersion:
               type: string
@@ -111,35 +114,35 @@ spec:
               title: ClusterSpec
               type: object
               description: What the cluster should be. Only links is required; everything else has a default that suits 2 to 50 hosts.
-              required: [links]
+              required:
+                - links
               x-kubernetes-validations:
                 - rule: >-
-                    !has(self.quorumOverride) || (self.links == oldSelf.links && self.crypto == oldSelf.crypto &&
-                    self.tokenMilliseconds == oldSelf.tokenMilliseconds && has(self.qdevice) == has(oldSelf.qdevice) &&
-                    has(self.tokenCoefficientMilliseconds) == has(oldSelf.tokenCoefficientMilliseconds) &&
-                    (!has(self.tokenCoefficientMilliseconds) || self.tokenCoefficientMilliseconds == oldSelf.tokenCoefficientMilliseconds) &&
-                    (!has(self.qdevice) || self.qdevice == oldSelf.qdevice) && has(self.storages) == has(oldSelf.storages) &&
-                    (!has(self.storages) || self.storages == oldSelf.storages) && self.guestIds == oldSelf.guestIds &&
-                    self.migration == oldSelf.migration && self.ha == oldSelf.ha)
+                    oldSelf.?quorumOverride.?expiresAt.hasValue() || (oldSelf.?ha.?watchdogSeconds.hasValue() || (!has(self.quorumOverride) ||
+                    (self.links == oldSelf.links && self.crypto == oldSelf.crypto && self.tokenMilliseconds == oldSelf.tokenMilliseconds &&
+                    has(self.qdevice) == has(oldSelf.qdevice) && has(self.tokenCoefficientMilliseconds) == has(oldSelf.tokenCoefficientMilliseconds)
+                    && (!has(self.tokenCoefficientMilliseconds) || self.tokenCoefficientMilliseconds == oldSelf.tokenCoefficientMilliseconds) &&
+                    (!has(self.qdevice) || self.qdevice == oldSelf.qdevice) && has(self.storages) == has(oldSelf.storages) && (!has(self.storages) ||
+                    self.storages == oldSelf.storages) && self.guestIds == oldSelf.guestIds && self.migration == oldSelf.migration && self.ha ==
+                    oldSelf.ha)))
                   fieldPath: .quorumOverride
                   reason: FieldValueForbidden
                   messageExpression: >-
                     'while a quorum override is set ("' + self.quorumOverride.reason + '") nothing else of the cluster may change; remove
                     spec.quorumOverride, wait for Quorate=True, then make the other change'
                   message: >-
-                    while a quorum override is set nothing else of the cluster may change; remove spec.quorumOverride, wait for
-                    Quorate=True, then make the other change
+                    while a quorum override is set nothing else of the cluster may change; remove spec.quorumOverride, wait for Quorate=True, then
+                    make the other change
               properties:
                 clusterName:
                   type: string
                   maxLength: 15
                   description: >-
-                    Name of the corosync cluster, 1 to 15 letters, digits and inner hyphens. Default: metadata.name. It must be the only
-                    cluster of that name on its networks, because hosts of two clusters of one name would try to join each other. Cannot
-                    change.
+                    Name of the corosync cluster, 1 to 15 letters, digits and inner hyphens. Default: metadata.name. It must be the only cluster of
+                    that name on its networks, because hosts of two clusters of one name would try to join each other. Cannot change.
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$')
-                      message: "not a name for a cluster; use 1 to 15 letters, digits and hyphens, beginning and ending with a letter or digit"
+                      message: not a name for a cluster; use 1 to 15 letters, digits and hyphens, beginning and ending with a letter or digit
                 links:
                   type: array
                   minItems: 1
@@ -150,7 +153,7 @@ spec:
                     may be added and removed while the cluster runs; change the network of one link at a time.
                   x-kubernetes-validations:
                     - rule: self.all(a, has(a.number)) || !self.exists(a, has(a.number))
-                      message: "some links have a number and some have none; give every link a number (0 to 7) or none, then the order counts"
+                      message: some links have a number and some have none; give every link a number (0 to 7) or none, then the order counts
                     - rule: self.size() == 0 || self.exists(a, !has(a.optional) || !a.optional)
                       message: every link is optional, so all may be down at once; leave one that is not
                     - rule: self.all(a, !has(a.number) || self.exists_one(b, has(b.number) && b.number == a.number))
@@ -158,12 +161,11 @@ spec:
                     - rule: >-
                         self.all(a, !has(a.network) || !isCIDR(a.network) || self.filter(b, has(b.network) && isCIDR(b.network) &&
                         (cidr(a.network).containsCIDR(b.network) || cidr(b.network).containsCIDR(a.network))).size() == 1)
-                      message: >-
-                        two links have networks that overlap, so an address would belong to both; give each link its own network
+                      message: two links have networks that overlap, so an address would belong to both; give each link its own network
                     - rule: >-
                         [0, 1, 2, 3, 4, 5, 6, 7].filter(i, i < oldSelf.size() && ![0, 1, 2, 3, 4, 5, 6, 7].exists(j, j < self.size() &&
-                        (has(self[j].number) ? self[j].number : j) == (has(oldSelf[i].number) ? oldSelf[i].number : i) &&
-                        (has(self[j].network) ? self[j].network : '') == (has(oldSelf[i].network) ? oldSelf[i].network : ''))).size() <= 1
+                        (has(self[j].number) ? self[j].number : j) == (has(oldSelf[i].number) ? oldSelf[i].number : i) && (has(self[j].network) ?
+                        self[j].network : '') == (has(oldSelf[i].network) ? oldSelf[i].network : ''))).size() <= 1
                       reason: FieldValueForbidden
                       message: >-
                         more than one link changes its network or goes away at once, which would cut the cluster; change one, wait for
@@ -179,8 +181,8 @@ spec:
                         minimum: 0
                         maximum: 7
                         description: >-
-                          Number of the link in corosync, 0 to 7, the same on every node. Default: its place in the list. Give every link a
-                          number or none; with numbers, a link can be removed without renumbering the others.
+                          Number of the link in corosync, 0 to 7, the same on every node. Default: its place in the list. Give every link a number or
+                          none; with numbers, a link can be removed without renumbering the others.
                       priority:
                         type: integer
                         format: int32
@@ -202,25 +204,27 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k'))
                             message: not a whole number of bytes in a second, at least 100k; write it as in 50M
-                          - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
+                          - rule: '!self.matches(''^[0-9]+([kMGTP]|[KMGTP]i)?$'') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity(''1T''))'
                             message: more than any network carries; write at most 1T, or leave it out for no limit
                       network:
                         type: string
                         maxLength: 49
                         description: >-
-                          Network of the link as CIDR, for example 10.6.0.0/24. Each node uses the address it has in it; exactly one is
-                          needed. Default: none; then every ClusterNode must give its address in spec.links.
+                          Network of the link as CIDR, for example 10.6.0.0/24. Each node uses the address it has in it; exactly one is needed.
+                          Default: none; then every ClusterNode must give its address in spec.links.
                         x-kubernetes-validations:
                           - rule: isCIDR(self)
                             message: not a network; write it as address and prefix length, such as 10.6.0.0/24 or fd00:6::/64
-                          - rule: "!isCIDR(self) || cidr(self) == cidr(self).masked()"
+                          - rule: '!isCIDR(self) || cidr(self) == cidr(self).masked()'
                             message: this is the address of a host with its prefix length; write the network, with the bits after the prefix zero
-                          - rule: "!self.matches('/[0-7]$|[.][0-9]+/32$|/128$')"
+                          - rule: '!self.matches(''/[0-7]$|[.][0-9]+/32$|/128$'')'
                             message: no network that hosts can share; write one with a prefix length from 8 to 31, or for IPv6 from 8 to 127
-                          - rule: "self.matches('/[0-7]$|[.][0-9]+/32$|/128$') || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                          - rule: >-
+                              self.matches('/[0-7]$|[.][0-9]+/32$|/128$') ||
+                              !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')
                             message: >-
-                              hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that they
-                              share, such as 10.6.0.0/24 or fd00:6::/64
+                              hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that
+                              they share, such as 10.6.0.0/24 or fd00:6::/64
                 crypto:
                   title: ClusterCrypto
                   type: object
@@ -229,12 +233,18 @@ spec:
                   properties:
                     cipher:
                       type: string
-                      enum: [AES256, AES192, AES128]
+                      enum:
+                        - AES256
+                        - AES192
+                        - AES128
                       default: AES256
                       description: Cipher of the corosync traffic. Default AES256. A change waits until no watchdog is armed; see ha.disarm.
                     hash:
                       type: string
-                      enum: [SHA256, SHA384, SHA512]
+                      enum:
+                        - SHA256
+                        - SHA384
+                        - SHA512
                       default: SHA256
                       description: Message authentication of the corosync traffic. Default SHA256. A change waits as that of the cipher does.
                     keyGeneration:
@@ -252,36 +262,37 @@ spec:
                   maximum: 60000
                   default: 3000
                   description: >-
-                    Time without a sign of life after which corosync takes a node for lost, in milliseconds. Default 3000. Smaller fails over
-                    faster, larger rides out worse networks. All other times are derived from this and ha.watchdogTimeoutSeconds and shown with their
+                    Time without a sign of life after which corosync takes a node for lost, in milliseconds. Default 3000. Smaller fails over faster,
+                    larger rides out worse networks. All other times are derived from this and ha.watchdogTimeoutSeconds and shown with their
                     derivation in status.timings; values that do not fit together are not rolled out (TimingsSafe=False).
                 tokenCoefficientMilliseconds:
                   type: integer
                   format: int32
                   minimum: 0
                   maximum: 10000
-                  description: >-
-                    What corosync adds to tokenMilliseconds for each node above two. Default 125 for a new cluster; a cluster that runs keeps its own.
+                  description: What corosync adds to tokenMilliseconds for each node above two. Default 125 for a new cluster; a cluster that runs keeps its own.
                 qdevice:
                   title: ClusterQDevice
                   type: object
                   description: >-
-                    An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left goes on. Default: none. It comes from a
-                    corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
+                    An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left goes on. Default: none. It comes from
+                    a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
                   x-kubernetes-validations:
                     - rule: self.managed || has(self.host)
                       fieldPath: .host
                       reason: FieldValueRequired
-                      message: "where is the outside vote to come from? Set managed: true to have corosync-qnetd run in Kubernetes, or host to use one of yours"
+                      message: >-
+                        where is the outside vote to come from? Set managed: true to have corosync-qnetd run in Kubernetes, or host to use one of
+                        yours
                     - rule: self.managed || !has(self.host) || has(self.certificateAuthority)
                       fieldPath: .certificateAuthority
                       reason: FieldValueRequired
                       message: the hosts must know the qnetd server; copy /etc/corosync/qnetd/nssdb/qnetd-cacert.crt from it into certificateAuthority
-                    - rule: "!self.managed || !has(self.certificateAuthority)"
+                    - rule: '!self.managed || !has(self.certificateAuthority)'
                       fieldPath: .certificateAuthority
                       reason: FieldValueForbidden
-                      message: "with managed: true the certificates are made by Quorate; remove certificateAuthority"
-                    - rule: "!has(self.algorithm) || self.algorithm != 'LMS' || self.tieBreaker == 'Lowest'"
+                      message: 'with managed: true the certificates are made by Quorate; remove certificateAuthority'
+                    - rule: '!has(self.algorithm) || self.algorithm != ''LMS'' || self.tieBreaker == ''Lowest'''
                       fieldPath: .tieBreaker
                       reason: FieldValueForbidden
                       message: a tie breaker other than Lowest has an effect with the algorithm FFSplit only; remove it, or set algorithm FFSplit
@@ -290,22 +301,23 @@ spec:
                       type: boolean
                       default: false
                       description: >-
-                        Use the corosync-qnetd that the chart runs with qnetd.enabled, on a Kubernetes node that is no host of a cluster. Default false.
+                        Use the corosync-qnetd that the chart runs with qnetd.enabled, on a Kubernetes node that is no host of a cluster. Default
+                        false.
                     host:
                       type: string
                       minLength: 1
                       maxLength: 253
                       description: >-
-                        Host name or IP address of your qnetd server. It must not be a node of this cluster. Default with managed: true: the address of
-                        the Service quorate-qnetd; set it where your hosts do not reach that one.
+                        Host name or IP address of your qnetd server. It must not be a node of this cluster. Default with managed: true: the address
+                        of the Service quorate-qnetd; set it where your hosts do not reach that one.
                       x-kubernetes-validations:
                         - rule: isIP(self) || self.matches('^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?([.][a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?)*$')
                           message: neither an IP address nor a host name; the port goes into spec.qdevice.port
-                        - rule: "!self.matches('^[0-9.]+$') || isIP(self)"
+                        - rule: '!self.matches(''^[0-9.]+$'') || isIP(self)'
                           message: looks like an IP address but is none; write four numbers from 0 to 255
-                        - rule: "!isIP(self) || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                        - rule: '!isIP(self) || !self.lowerAscii().matches(''^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))'')'
                           message: no other host reaches this address (loopback, link-local, multicast or reserved); write the one that the nodes use
-                        - rule: "!self.lowerAscii().matches('^localhost([.]|$)')"
+                        - rule: '!self.lowerAscii().matches(''^localhost([.]|$)'')'
                           message: on every host this is the host itself; write the name or address of the qnetd server
                     certificateAuthority:
                       type: string
@@ -315,7 +327,7 @@ spec:
                         Default with managed: true: made by Quorate.
                       x-kubernetes-validations:
                         - rule: self.matches('^-----BEGIN CERTIFICATE-----[^:]*-----END CERTIFICATE-----[^:]*$')
-                          message: "no certificate in PEM; copy the whole file, from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----"
+                          message: no certificate in PEM; copy the whole file, from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----
                     port:
                       type: integer
                       format: int32
@@ -325,34 +337,41 @@ spec:
                       description: TCP port of the qnetd server. Default 5403.
                     algorithm:
                       type: string
-                      enum: [FFSplit, LMS]
+                      enum:
+                        - FFSplit
+                        - LMS
                       description: >-
-                        How the outside vote is given. FFSplit gives one vote to one half of an even split; LMS gives N-1 votes, so that the last
-                        man stands. Default: FFSplit for an even number of nodes, LMS for an odd one.
+                        How the outside vote is given. FFSplit gives one vote to one half of an even split; LMS gives N-1 votes, so that the last man
+                        stands. Default: FFSplit for an even number of nodes, LMS for an odd one.
                     tieBreaker:
                       type: string
                       maxLength: 10
                       default: Lowest
-                      description: 'Which half wins an even split: the one with the Lowest or Highest node id, or with a given node id, for example "3". Default Lowest.'
+                      description: >-
+                        Which half wins an even split: the one with the Lowest or Highest node id, or with a given node id, for example "3". Default
+                        Lowest.
                       x-kubernetes-validations:
                         - rule: self.matches('^(Lowest|Highest|[1-9][0-9]*)$')
                           message: not a tie breaker; use Lowest, Highest or a node id such as "3"
-                        - rule: "!self.matches('^[1-9][0-9]*$') || int(self) <= 9999"
+                        - rule: '!self.matches(''^[1-9][0-9]*$'') || int(self) <= 9999'
                           message: larger than any node id; use Lowest, Highest or the id that kubectl get clusternodes shows
                     allowOddNodes:
                       type: boolean
                       default: false
                       description: >-
-                        Use the QDevice although the number of nodes is odd. Default false. It then has N-1 votes, so that losing it and one
-                        node stops the cluster: a single point of failure that an odd cluster does not need.
+                        Use the QDevice although the number of nodes is odd. Default false. It then has N-1 votes, so that losing it and one node
+                        stops the cluster: a single point of failure that an odd cluster does not need.
                 quorumOverride:
                   title: QuorumOverride
                   type: object
-                  required: [expectedVotes, reason, expirationTime]
+                  required:
+                    - expectedVotes
+                    - reason
+                    - expirationTime
                   description: >-
-                    Break glass: lets a remainder without a majority become quorate. Default: none. Set it only when the missing nodes are
-                    known to be off, else guests can run twice. While it is set nothing recovers by itself, other changes are refused, and
-                    QuorumOverridden=True. It ends by itself at expirationTime.
+                    Break glass: lets a remainder without a majority become quorate. Default: none. Set it only when the missing nodes are known to be
+                    off, else guests can run twice. While it is set nothing recovers by itself, other changes are refused, and QuorumOverridden=True.
+                    It ends by itself at expirationTime.
                   properties:
                     expectedVotes:
                       type: integer
@@ -372,65 +391,77 @@ spec:
                       type: string
                       format: date-time
                       description: When the override ends by itself, for example 2026-11-21T18:00:00Z. At most a day ahead is honoured.
+                    expiresAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write expirationTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'expiresAt is a former name; write expirationTime, or run: kubectl quorate upgrade -f FILE'
                 storages:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
+                  x-kubernetes-list-map-keys:
+                    - name
                   description: >-
-                    Where volumes of guests can be, by names that mean the same on every node. Default: none. A guest is replicated to the
-                    storage of the same name on the target.
+                    Where volumes of guests can be, by names that mean the same on every node. Default: none. A guest is replicated to the storage of
+                    the same name on the target.
                   x-kubernetes-validations:
-                    - rule: >-
-                        self.all(a, !has(a.dataset) || self.filter(b, has(b.dataset) && (b.dataset + '/').startsWith(a.dataset + '/')).size() == 1)
+                    - rule: self.all(a, !has(a.dataset) || self.filter(b, has(b.dataset) && (b.dataset + '/').startsWith(a.dataset + '/')).size() == 1)
                       message: >-
-                        two storages have one dataset, or one lies inside that of the other, so volumes would be mixed up; give each its own,
-                        such as tank/guests and tank/scratch
-                    - rule: >-
-                        self.all(a, !has(a.path) || self.filter(b, has(b.path) && (b.path + '/').startsWith(a.path + '/')).size() == 1)
+                        two storages have one dataset, or one lies inside that of the other, so volumes would be mixed up; give each its own, such as
+                        tank/guests and tank/scratch
+                    - rule: self.all(a, !has(a.path) || self.filter(b, has(b.path) && (b.path + '/').startsWith(a.path + '/')).size() == 1)
                       message: >-
-                        two storages have one path, or one lies inside that of the other, so volumes would be mixed up; give each its own, such
-                        as /srv/guests and /srv/scratch
+                        two storages have one path, or one lies inside that of the other, so volumes would be mixed up; give each its own, such as
+                        /srv/guests and /srv/scratch
                   items:
                     title: ClusterStorage
                     type: object
-                    required: [name, type]
+                    required:
+                      - name
+                      - type
                     description: One storage.
                     x-kubernetes-validations:
-                      - rule: "self.type == 'ZFS' ? has(self.dataset) : !has(self.dataset)"
+                      - rule: 'self.type == ''ZFS'' ? has(self.dataset) : !has(self.dataset)'
                         fieldPath: .dataset
                         messageExpression: >-
-                          'storage "' + self.name + '" of type ' + self.type + (self.type == 'ZFS' ? ' needs a dataset, such as tank/guests' : ' has no dataset; use path, or type ZFS')
+                          'storage "' + self.name + '" of type ' + self.type + (self.type == 'ZFS' ? ' needs a dataset, such as tank/guests' : ' has
+                          no dataset; use path, or type ZFS')
                         message: type ZFS needs a dataset, such as tank/guests; the other types have none
-                      - rule: "self.type == 'ZFS' ? !has(self.path) : has(self.path)"
+                      - rule: 'self.type == ''ZFS'' ? !has(self.path) : has(self.path)'
                         fieldPath: .path
                         messageExpression: >-
-                          'storage "' + self.name + '" of type ' + self.type + (self.type == 'ZFS' ? ' has no path; give the dataset only' : ' needs a path, such as /srv/guests')
+                          'storage "' + self.name + '" of type ' + self.type + (self.type == 'ZFS' ? ' has no path; give the dataset only' : ' needs a
+                          path, such as /srv/guests')
                         message: types Btrfs and Directory need a path, such as /srv/guests; type ZFS has none
                       - rule: self.type == 'ZFS' || (!has(self.keyFile) && (!has(self.volumeFormat) || self.volumeFormat == 'File'))
                         reason: FieldValueForbidden
                         message: only a storage of type ZFS can have a keyFile or volumeFormat Block; leave them out
-                      - rule: (has(self.volumeFormat) && self.volumeFormat == 'Block') == (has(oldSelf.volumeFormat) && oldSelf.volumeFormat == 'Block')
+                      - rule: >-
+                          oldSelf.?nodes.hasValue() || ((has(self.volumeFormat) && self.volumeFormat == 'Block') == (has(oldSelf.volumeFormat) &&
+                          oldSelf.volumeFormat == 'Block'))
                         fieldPath: .volumeFormat
                         reason: FieldValueForbidden
                         message: the volumeFormat of a storage cannot change, because its volumes have it; add a storage with another name
-                      - rule: "!self.shared || self.type == 'Directory'"
+                      - rule: '!self.shared || self.type == ''Directory'''
                         fieldPath: .shared
                         reason: FieldValueForbidden
-                        messageExpression: >-
-                          'storage "' + self.name + '" is of type ' + self.type + '; only type Directory can be shared between nodes'
+                        messageExpression: '''storage "'' + self.name + ''" is of type '' + self.type + ''; only type Directory can be shared between nodes'''
                         message: only type Directory can be shared between nodes
                       - rule: >-
-                          self.type == oldSelf.type && self.shared == oldSelf.shared && has(self.dataset) == has(oldSelf.dataset) &&
-                          (!has(self.dataset) || self.dataset == oldSelf.dataset) && has(self.path) == has(oldSelf.path) &&
-                          (!has(self.path) || self.path == oldSelf.path)
+                          oldSelf.?nodes.hasValue() || (self.type == oldSelf.type && self.shared == oldSelf.shared && has(self.dataset) ==
+                          has(oldSelf.dataset) && (!has(self.dataset) || self.dataset == oldSelf.dataset) && has(self.path) == has(oldSelf.path) &&
+                          (!has(self.path) || self.path == oldSelf.path))
                         reason: FieldValueForbidden
                         messageExpression: >-
                           'type, dataset, path and shared of storage "' + self.name + '" cannot change, because volumes are found by them; add a
                           storage with another name, or remove this one first'
                         message: >-
-                          type, dataset, path and shared of a storage cannot change, because volumes are found by them; add a storage with
-                          another name, or remove this one first
+                          type, dataset, path and shared of a storage cannot change, because volumes are found by them; add a storage with another
+                          name, or remove this one first
                     properties:
                       name:
                         type: string
@@ -443,7 +474,10 @@ spec:
                       type:
                         title: StorageType
                         type: string
-                        enum: [ZFS, Btrfs, Directory]
+                        enum:
+                          - ZFS
+                          - Btrfs
+                          - Directory
                         description: >-
                           ZFS: datasets with snapshots and replication. Btrfs: subvolumes, likewise. Directory: files, never snapshotted or
                           replicated; for content that is shared between nodes or may be lost.
@@ -451,21 +485,24 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 160
-                        description: The ZFS dataset below which volumes are made, for example tank/guests. It must exist on the nodes. Required for type ZFS, and only possible there.
+                        description: >-
+                          The ZFS dataset below which volumes are made, for example tank/guests. It must exist on the nodes. Required for type ZFS,
+                          and only possible there.
                         x-kubernetes-validations:
                           - rule: self.matches('^[a-zA-Z][a-zA-Z0-9_.:-]*(/[a-zA-Z0-9][a-zA-Z0-9_.:-]*)*$')
                             message: not a ZFS dataset; write pool/name without a leading slash, such as tank/guests
-                          - rule: "!self.matches('^(mirror|raidz|draid|spare|log(/|$))')"
+                          - rule: '!self.matches(''^(mirror|raidz|draid|spare|log(/|$))'')'
                             messageExpression: >-
-                              'no pool can be named "' + self.split('/')[0] + '", because ZFS keeps that word for itself; write the name that zpool list shows'
+                              'no pool can be named "' + self.split('/')[0] + '", because ZFS keeps that word for itself; write the name that zpool
+                              list shows'
                             message: no pool can have this name, because ZFS keeps the word for itself; write the name that zpool list shows
                       path:
                         type: string
                         minLength: 2
                         maxLength: 160
                         description: >-
-                          Absolute path of the storage on the nodes, for example /srv/guests. It must exist. Type Btrfs: a
-                          directory in a mounted btrfs. Type Directory: any directory. Required for these two types.
+                          Absolute path of the storage on the nodes, for example /srv/guests. It must exist. Type Btrfs: a directory in a mounted
+                          btrfs. Type Directory: any directory. Required for these two types.
                         x-kubernetes-validations:
                           - rule: self.matches('^(/[a-zA-Z0-9_][a-zA-Z0-9_.@:-]*)+$')
                             message: not a path for a storage; write an absolute path of letters, digits and ._@:- without .. or a slash at the end
@@ -475,13 +512,17 @@ spec:
                               !self.matches('^/var/(lock|log|run|tmp|lib/(containerd|corosync|etcd|kubelet|quorate))(/|$)')
                             reason: FieldValueForbidden
                             messageExpression: >-
-                              '"' + self + '" belongs to the system of the host, or does not outlast a reboot; use a directory of its own, such as /srv/guests'
+                              '"' + self + '" belongs to the system of the host, or does not outlast a reboot; use a directory of its own, such as
+                              /srv/guests'
                             message: belongs to the system of the host, or does not outlast a reboot; use a directory of its own, such as /srv/guests
                       volumeFormat:
                         type: string
-                        enum: [File, Block]
+                        enum:
+                          - File
+                          - Block
                         description: >-
-                          File: each disk is a raw file. Block: each disk is a zvol, which needs type ZFS, and ZFS in the kernel. Default File. Cannot change.
+                          File: each disk is a raw file. Block: each disk is a zvol, which needs type ZFS, and ZFS in the kernel. Default File. Cannot
+                          change.
                       keyFile:
                         type: string
                         minLength: 2
@@ -496,15 +537,14 @@ spec:
                         type: boolean
                         default: false
                         description: >-
-                          Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type
-                          Directory only. It is taken at your word: a path that is not really shared loses data on failover.
+                          Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type Directory
+                          only. It is taken at your word: a path that is not really shared loses data on failover.
                       nodeNames:
                         type: array
                         minItems: 1
                         maxItems: 64
                         x-kubernetes-list-type: set
-                        description: >-
-                          Nodes that have this storage. Default: all. The others do not open it. HA puts no guest there that needs it.
+                        description: 'Nodes that have this storage. Default: all. The others do not open it. HA puts no guest there that needs it.'
                         items:
                           type: string
                           minLength: 1
@@ -513,11 +553,30 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                               message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
+                      nodes:
+                        type: array
+                        minItems: 1
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        description: Deprecated; write nodeNames.
+                        items:
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          description: Name of a ClusterNode.
+                        x-kubernetes-validations:
+                          - rule: oldSelf.hasValue()
+                            optionalOldSelf: true
+                            message: 'nodes is a former name; write nodeNames, or run: kubectl quorate upgrade -f FILE'
                 guestIds:
                   title: GuestIdRange
                   type: object
-                  default: { lower: 100, upper: 1000000 }
-                  description: Range from which the vmid of a guest is chosen that gives none, the lowest that no guest of the cluster ever had. Explicit ids may lie outside.
+                  default:
+                    lower: 100
+                    upper: 1000000
+                  description: >-
+                    Range from which the vmid of a guest is chosen that gives none, the lowest that no guest of the cluster ever had. Explicit ids may
+                    lie outside.
                   x-kubernetes-validations:
                     - rule: self.lower < self.upper
                       message: the range is empty; lower belongs to the range, upper does not, so upper must be larger
@@ -553,11 +612,13 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 24
-                      description: "Bytes that a host may send in a second, for all its jobs and moves together, with the unit, for example 50M. Default: no limit."
+                      description: >-
+                        Bytes that a host may send in a second, for all its jobs and moves together, with the unit, for example 50M. Default: no
+                        limit.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k'))
                           message: not a whole number of bytes in a second, at least 100k; write it as in 50M
-                        - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
+                        - rule: '!self.matches(''^[0-9]+([kMGTP]|[KMGTP]i)?$'') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity(''1T''))'
                           message: more than any network carries; write at most 1T, or leave it out for no limit
                 recoveryPoints:
                   title: RecoveryPointLimits
@@ -583,17 +644,18 @@ spec:
                   title: ClusterMigration
                   type: object
                   default: {}
-                  description: >-
-                    How guests and their data move between nodes.
+                  description: How guests and their data move between nodes.
                   properties:
                     type:
                       title: TransferType
                       type: string
-                      enum: [Secure, Insecure]
+                      enum:
+                        - Secure
+                        - Insecure
                       default: Secure
                       description: >-
-                        Secure: mutual TLS between the agents. Insecure: the data go in the clear over TCP 8473, for networks that nobody else can reach. Default
-                        Secure.
+                        Secure: mutual TLS between the agents. Insecure: the data go in the clear over TCP 8473, for networks that nobody else can
+                        reach. Default Secure.
                     network:
                       type: string
                       maxLength: 49
@@ -603,14 +665,16 @@ spec:
                       x-kubernetes-validations:
                         - rule: isCIDR(self)
                           message: not a network; write it as address and prefix length, such as 10.7.0.0/24
-                        - rule: "!isCIDR(self) || cidr(self) == cidr(self).masked()"
+                        - rule: '!isCIDR(self) || cidr(self) == cidr(self).masked()'
                           message: this is the address of a host with its prefix length; write the network, with the bits after the prefix zero
-                        - rule: "!self.matches('/[0-7]$|[.][0-9]+/32$|/128$')"
+                        - rule: '!self.matches(''/[0-7]$|[.][0-9]+/32$|/128$'')'
                           message: no network that hosts can share; write one with a prefix length from 8 to 31, or for IPv6 from 8 to 127
-                        - rule: "self.matches('/[0-7]$|[.][0-9]+/32$|/128$') || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                        - rule: >-
+                            self.matches('/[0-7]$|[.][0-9]+/32$|/128$') ||
+                            !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')
                           message: >-
-                            hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that they
-                            share, such as 10.6.0.0/24 or fd00:6::/64
+                            hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that
+                            they share, such as 10.6.0.0/24 or fd00:6::/64
                     maxParallel:
                       type: integer
                       format: int32
@@ -627,12 +691,16 @@ spec:
                     shutdownPolicy:
                       title: ShutdownPolicy
                       type: string
-                      enum: [Conditional, Freeze, Failover, Migrate]
+                      enum:
+                        - Conditional
+                        - Freeze
+                        - Failover
+                        - Migrate
                       default: Conditional
                       description: >-
-                        What happens to guests under HA when their node shuts down in order. Conditional: freeze them on reboot, fail over on
-                        power off. Freeze: they wait for the node. Failover: they start elsewhere after it is off. Migrate: they are moved away
-                        before. Default Conditional.
+                        What happens to guests under HA when their node shuts down in order. Conditional: freeze them on reboot, fail over on power
+                        off. Freeze: they wait for the node. Failover: they start elsewhere after it is off. Migrate: they are moved away before.
+                        Default Conditional.
                     maxWorkers:
                       type: integer
                       format: int32
@@ -648,15 +716,15 @@ spec:
                       default: 10
                       description: >-
                         Time-out of the watchdog on every node, in seconds. Default 10. A host that has lost the others and the API server is reset
-                        this long after the last pet; with defaults that is at most 14.8 s after the cut. Recovery elsewhere waits for it. The value the
-                        device really has is read back and used.
+                        this long after the last pet; with defaults that is at most 14.8 s after the cut. Recovery elsewhere waits for it. The value
+                        the device really has is read back and used.
                     scheduler:
                       title: HAScheduler
                       type: object
                       default: {}
                       description: How a node is chosen where groups and rules leave a choice.
                       x-kubernetes-validations:
-                        - rule: "!has(self.autoRebalance) || self.mode != 'Basic'"
+                        - rule: '!has(self.autoRebalance) || self.mode != ''Basic'''
                           fieldPath: .autoRebalance
                           reason: FieldValueForbidden
                           message: automatic rebalancing needs a load to compare; set spec.ha.scheduler.mode to Static or Dynamic, or remove autoRebalance
@@ -664,7 +732,10 @@ spec:
                         mode:
                           title: SchedulerMode
                           type: string
-                          enum: [Basic, Static, Dynamic]
+                          enum:
+                            - Basic
+                            - Static
+                            - Dynamic
                           default: Basic
                           description: >-
                             Basic: the node with the fewest guests. Static: by the CPU and memory that guests are defined with. Dynamic: by measured
@@ -682,7 +753,9 @@ spec:
                           properties:
                             method:
                               type: string
-                              enum: [BruteForce, TOPSIS]
+                              enum:
+                                - BruteForce
+                                - TOPSIS
                               default: BruteForce
                               description: >-
                                 BruteForce: the move with the smallest imbalance after it. TOPSIS: the move with the best score over CPU and memory.
@@ -711,7 +784,10 @@ spec:
                     isolation:
                       title: IsolationPolicy
                       type: string
-                      enum: [GiveUp, RunOn, Reset]
+                      enum:
+                        - GiveUp
+                        - RunOn
+                        - Reset
                       default: GiveUp
                       description: >-
                         What a host does that has lost the others but still reaches the API server. GiveUp: if the others have quorum without it, it
@@ -721,11 +797,23 @@ spec:
                     disarm:
                       title: DisarmMode
                       type: string
-                      enum: [Freeze, Ignore]
+                      enum:
+                        - Freeze
+                        - Ignore
                       description: >-
                         Stop guarding the whole cluster, for work on the network. Freeze: guests stay as they are and are guarded again after. Ignore:
-                        as if not under HA; you may start, stop and move them. Default: absent, which means armed. It takes effect when running fences,
-                        recoveries and moves are over; see the condition Armed.
+                        as if not under HA; you may start, stop and move them. Default: absent, which means armed. It takes effect when running
+                        fences, recoveries and moves are over; see the condition Armed.
+                    watchdogSeconds:
+                      type: integer
+                      format: int32
+                      minimum: 5
+                      maximum: 300
+                      description: Deprecated; write watchdogTimeoutSeconds.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'watchdogSeconds is a former name; write watchdogTimeoutSeconds, or run: kubectl quorate upgrade -f FILE'
             status:
               title: ClusterStatus
               type: object
@@ -833,17 +921,18 @@ spec:
                     overrideRisk:
                       title: OverrideRisk
                       type: object
-                      required: [version]
+                      required:
+                        - version
                       description: >-
-                        Hosts that may still run a quorum override, and so may be quorate alone. No timeout proves them off; a fence device
-                        or kubectl quorate confirm-off does.
+                        Hosts that may still run a quorum override, and so may be quorate alone. No timeout proves them off; a fence device or kubectl
+                        quorate confirm-off does.
                       properties:
                         version:
                           type: integer
                           format: int64
                           description: >-
-                            The newest config_version that had a quorum override, or of which that is not known, as after a restore. 0 if
-                            there is none.
+                            The newest config_version that had a quorum override, or of which that is not known, as after a restore. 0 if there is
+                            none.
                         nodeNames:
                           type: array
                           maxItems: 1024
@@ -857,12 +946,15 @@ spec:
                       type: array
                       maxItems: 1024
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [nodeId]
+                      x-kubernetes-list-map-keys:
+                        - nodeId
                       description: Nodes that left the cluster. No other node gets their ids, because their hosts may come back with an old configuration.
                       items:
                         title: FormerNode
                         type: object
-                        required: [name, nodeId]
+                        required:
+                          - name
+                          - nodeId
                         description: A node that left.
                         properties:
                           name:
@@ -879,8 +971,8 @@ spec:
                   type: string
                   maxLength: 63
                   description: >-
-                    Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519, base64), and
-                    report it in status.corosync.sealedKey.
+                    Only there while the controllers have lost the corosync key. Agents encrypt their host's key to this public key (X25519, base64),
+                    and report it in status.corosync.sealedKey.
                 nodes:
                   title: NodeCounts
                   type: object
@@ -902,14 +994,19 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
+                  x-kubernetes-list-map-keys:
+                    - name
                   description: >-
-                    The storages on which guests have volumes, as they were when the first volume came. While a storage is in this list, it cannot be removed
-                    from the spec, nor be added there in another place.
+                    The storages on which guests have volumes, as they were when the first volume came. While a storage is in this list, it cannot be
+                    removed from the spec, nor be added there in another place.
                   items:
                     title: StorageInUse
                     type: object
-                    required: [name, type, place, guestNames]
+                    required:
+                      - name
+                      - type
+                      - place
+                      - guestNames
                     description: One storage that is in use.
                     properties:
                       name:
@@ -919,12 +1016,15 @@ spec:
                       type:
                         title: StorageType
                         type: string
-                        enum: [ZFS, Btrfs, Directory]
+                        enum:
+                          - ZFS
+                          - Btrfs
+                          - Directory
                         description: Type of the storage.
                       place:
                         type: string
                         maxLength: 160
-                        description: "Where the volumes are: the ZFS dataset, or the path."
+                        description: 'Where the volumes are: the ZFS dataset, or the path.'
                       guestNames:
                         type: array
                         maxItems: 3
@@ -941,8 +1041,7 @@ spec:
                 awaitedWatchdogTimeoutSeconds:
                   type: integer
                   format: int32
-                  description: >-
-                    The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader fences no node.
+                  description: 'The config.longestWatchdogTimeoutSeconds that the fence delay of the leader covers, in seconds. Absent: the leader fences no node.'
                 qdevice:
                   title: QDeviceStatus
                   type: object
@@ -950,10 +1049,15 @@ spec:
                   properties:
                     state:
                       type: string
-                      enum: [Connected, Disconnected, Configuring, Suspended, Unknown]
+                      enum:
+                        - Connected
+                        - Disconnected
+                        - Configuring
+                        - Suspended
+                        - Unknown
                       description: >-
-                        Connected: it votes. Disconnected: qnetd is not reached. Configuring: being set up. Suspended: taken
-                        out while the nodes change. Unknown: no node reports.
+                        Connected: it votes. Disconnected: qnetd is not reached. Configuring: being set up. Suspended: taken out while the nodes
+                        change. Unknown: no node reports.
                     host:
                       type: string
                       maxLength: 253
@@ -977,17 +1081,24 @@ spec:
                 disarm:
                   title: DisarmStatus
                   type: object
-                  required: [mode, phase, agreed]
+                  required:
+                    - mode
+                    - phase
+                    - agreed
                   description: How far a disarm is. Absent while HA is armed.
                   properties:
                     mode:
                       type: string
-                      enum: [Freeze, Ignore]
+                      enum:
+                        - Freeze
+                        - Ignore
                       description: As spec.ha.disarm was when it began.
                     phase:
                       type: string
-                      enum: [Disarming, Disarmed]
-                      description: "Disarming: running work must end first, or agents are closing their watchdogs. Disarmed: no node is guarded."
+                      enum:
+                        - Disarming
+                        - Disarmed
+                      description: 'Disarming: running work must end first, or agents are closing their watchdogs. Disarmed: no node is guarded.'
                     agreed:
                       type: boolean
                       description: Whether guests are on record as unguarded, so that agents may close their watchdogs.
@@ -1064,7 +1175,9 @@ spec:
                     silenceDelay:
                       title: Timing
                       type: object
-                      description: How long a majority must have heard nothing of a node before its guests are recovered. The shorter of this and `fenceDelay` decides.
+                      description: >-
+                        How long a majority must have heard nothing of a node before its guests are recovered. The shorter of this and `fenceDelay`
+                        decides.
                       properties:
                         milliseconds:
                           type: integer
@@ -1138,6 +1251,22 @@ spec:
                       type: string
                       format: date-time
                       description: When the change began.
+                    startedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write startTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'startedAt is a former name; write startTime, or run: kubectl quorate upgrade -f FILE'
+                    node:
+                      type: string
+                      maxLength: 63
+                      description: Deprecated; write nodeName.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'node is a former name; write nodeName, or run: kubectl quorate upgrade -f FILE'
                 requiredPorts:
                   type: array
                   maxItems: 32
@@ -1150,7 +1279,9 @@ spec:
                     properties:
                       protocol:
                         type: string
-                        enum: [UDP, TCP]
+                        enum:
+                          - UDP
+                          - TCP
                         description: Protocol.
                       ports:
                         type: string
@@ -1159,11 +1290,11 @@ spec:
                       from:
                         type: string
                         maxLength: 253
-                        description: "Who connects: a network, or a word such as nodes."
+                        description: 'Who connects: a network, or a word such as nodes.'
                       to:
                         type: string
                         maxLength: 253
-                        description: "To whom: a network, a host, or a word such as nodes."
+                        description: 'To whom: a network, a host, or a word such as nodes.'
                       purpose:
                         type: string
                         maxLength: 253
@@ -1172,7 +1303,8 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
                     What is true at the moment, each with a reason and a message: Ready (the summary), Quorate, ConfigInSync (every member runs
                     config.version), Armed (guests are guarded; reason Armed, Idle, Disarming or Disarmed), QDeviceConnected, QuorumOverridden,
@@ -1183,7 +1315,12 @@ spec:
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -1193,7 +1330,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer

@@ -11,8 +11,10 @@ spec:
     listKind: ClusterNodeList
     plural: clusternodes
     singular: clusternode
-    shortNames: [qn]
-    categories: [quorate]
+    shortNames:
+      - qn
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -80,7 +82,7 @@ spec:
             - rule: self.metadata.name.size() <= 63
               fieldPath: .metadata.name
               message: too long for the name of a host, which has at most 63 characters
-            - rule: "!has(self.spec.detach) || self.spec.detach.confirm == self.metadata.name"
+            - rule: '!has(self.spec.detach) || self.spec.detach.confirm == self.metadata.name'
               fieldPath: .spec.detach.confirm
               messageExpression: >-
                 'detaching separates the host from the cluster and wipes its cluster files; to confirm, write the name of this node, "' +
@@ -111,18 +113,17 @@ spec:
               description: What is wanted of the host. Every field has a default, so it can be left out.
               x-kubernetes-validations:
                 - rule: >-
-                    !has(oldSelf.links) || !has(self.links) || self.links.filter(a, oldSelf.links.exists(b, a.number == b.number &&
-                    a.address != b.address)).size() <= 1
+                    oldSelf.?maintenance.hasValue() || (!has(oldSelf.links) || !has(self.links) || self.links.filter(a, oldSelf.links.exists(b,
+                    a.number == b.number && a.address != b.address)).size() <= 1)
                   fieldPath: .links
                   reason: FieldValueForbidden
                   message: >-
-                    more than one link changes its address at once, which would cut the node off; change one link, wait for ConfigInSync=True of
-                    the Cluster, then the next
-                - rule: "!has(oldSelf.detach) || has(self.detach)"
+                    more than one link changes its address at once, which would cut the node off; change one link, wait for ConfigInSync=True of the
+                    Cluster, then the next
+                - rule: oldSelf.?maintenance.hasValue() || (!has(oldSelf.detach) || has(self.detach))
                   fieldPath: .detach
                   reason: FieldValueForbidden
-                  message: >-
-                    detach cannot be taken back; delete the ClusterNode and apply it again to let the host join anew
+                  message: detach cannot be taken back; delete the ClusterNode and apply it again to let the host join anew
               properties:
                 nodeId:
                   type: integer
@@ -130,21 +131,21 @@ spec:
                   minimum: 1
                   maximum: 9999
                   description: >-
-                    The id that the node should get in corosync. No other node may have it or have had it. The id in use is in status.nodeId, and a node keeps
-                    it. Default: the smallest that no node ever had.
+                    The id that the node should get in corosync. No other node may have it or have had it. The id in use is in status.nodeId, and a
+                    node keeps it. Default: the smallest that no node ever had.
                 votes:
                   type: integer
                   format: int32
                   minimum: 0
                   maximum: 255
                   default: 1
-                  description: >-
-                    Votes of the node. Default 1. With 0 it runs guests but has no say in quorum.
+                  description: Votes of the node. Default 1. With 0 it runs guests but has no say in quorum.
                 links:
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [number]
+                  x-kubernetes-list-map-keys:
+                    - number
                   description: >-
                     Addresses of the node on the links of the cluster. Default: the address it has in each link's network. Give one only where the
                     cluster's link has no network or the host has several addresses in it. Change one link at a time.
@@ -154,7 +155,9 @@ spec:
                   items:
                     title: ClusterNodeLink
                     type: object
-                    required: [number, address]
+                    required:
+                      - number
+                      - address
                     description: The address on one link.
                     properties:
                       number:
@@ -173,20 +176,22 @@ spec:
                         x-kubernetes-validations:
                           - rule: isIP(self) || self.matches('^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?([.][a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?)*$')
                             message: neither an IP address nor a host name; write it without prefix length and port
-                          - rule: "!self.matches('^[0-9.]+$') || isIP(self)"
+                          - rule: '!self.matches(''^[0-9.]+$'') || isIP(self)'
                             message: looks like an IP address but is none; write four numbers from 0 to 255
-                          - rule: "!isIP(self) || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                          - rule: '!isIP(self) || !self.lowerAscii().matches(''^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))'')'
                             message: no other host reaches this address (loopback, link-local, multicast or reserved); write the one that the others use
-                          - rule: "!self.lowerAscii().matches('^localhost([.]|$)')"
+                          - rule: '!self.lowerAscii().matches(''^localhost([.]|$)'')'
                             message: on every host this is the host itself; write the name or address that the others use
                 availability:
                   title: Availability
                   type: string
-                  enum: [Active, Maintenance]
+                  enum:
+                    - Active
+                    - Maintenance
                   default: Active
                   description: >-
-                    Maintenance moves the guests under HA away and starts none here. The node stays a member and keeps its votes, also over
-                    reboots; the guests come back when it is Active again (unless failback is Never). Default Active.
+                    Maintenance moves the guests under HA away and starts none here. The node stays a member and keeps its votes, also over reboots;
+                    the guests come back when it is Active again (unless failback is Never). Default Active.
                 watchdog:
                   title: NodeWatchdog
                   type: object
@@ -204,7 +209,7 @@ spec:
                     module:
                       type: string
                       maxLength: 64
-                      description: "Kernel module that provides the device, for example iTCO_wdt. Default: softdog where there is no device."
+                      description: 'Kernel module that provides the device, for example iTCO_wdt. Default: softdog where there is no device.'
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_-]*$')
                           message: not a kernel module; write its name without path and .ko, such as iTCO_wdt
@@ -213,27 +218,30 @@ spec:
                 fencing:
                   title: NodeFencing
                   type: object
-                  default: { mode: Watchdog, afterSuccess: Recover }
-                  description: >-
-                    How HA makes sure that the node is off before its guests start elsewhere: by its watchdog, by fence devices, or by both.
+                  default:
+                    mode: Watchdog
+                    afterSuccess: Recover
+                  description: 'How HA makes sure that the node is off before its guests start elsewhere: by its watchdog, by fence devices, or by both.'
                   x-kubernetes-validations:
-                    - rule: "self.mode == 'Watchdog' || (has(self.devices) && self.devices.size() > 0)"
+                    - rule: self.mode == 'Watchdog' || (has(self.devices) && self.devices.size() > 0)
                       fieldPath: .devices
                       reason: FieldValueRequired
-                      messageExpression: >-
-                        'mode ' + self.mode + ' needs at least one fence device; add it to spec.fencing.devices, or use mode Watchdog'
+                      messageExpression: '''mode '' + self.mode + '' needs at least one fence device; add it to spec.fencing.devices, or use mode Watchdog'''
                       message: modes Hardware and Both need at least one fence device; add it to spec.fencing.devices, or use mode Watchdog
-                    - rule: "!has(self.afterFailure) || self.afterFailure != 'Recover' || self.mode != 'Hardware'"
+                    - rule: '!has(self.afterFailure) || self.afterFailure != ''Recover'' || self.mode != ''Hardware'''
                       fieldPath: .afterFailure
                       reason: FieldValueForbidden
                       message: >-
-                        recovering after a failed fence would start guests of a node that may still run them; use mode Both, whose watchdog proves
-                        it off, or afterFailure None
+                        recovering after a failed fence would start guests of a node that may still run them; use mode Both, whose watchdog proves it
+                        off, or afterFailure None
                   properties:
                     mode:
                       title: FencingMode
                       type: string
-                      enum: [Watchdog, Hardware, Both]
+                      enum:
+                        - Watchdog
+                        - Hardware
+                        - Both
                       default: Watchdog
                       description: >-
                         Watchdog: the node resets itself, and HA waits long enough for that. Hardware: a fence device must confirm that it is off.
@@ -242,7 +250,8 @@ spec:
                       type: array
                       maxItems: 8
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       description: >-
                         Fence devices that can switch this node off. Default none. Used in the order of their level; those of one level are one step
                         and must all confirm. With mode Watchdog they are only used when a person asks for it. Their passwords are in the Secret
@@ -251,7 +260,9 @@ spec:
                       items:
                         title: FenceDevice
                         type: object
-                        required: [name, agent]
+                        required:
+                          - name
+                          - agent
                         description: One fence device.
                         properties:
                           name:
@@ -272,11 +283,10 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches('^fence_[a-z0-9][a-z0-9_]*$')
                                 message: not a fence agent; write the name of the program, such as fence_ipmilan
-                              - rule: >-
-                                  !self.matches('^fence_(ack_manual|brocade|cisco_mds|compute|crosslink|dummy|evacuate|heuristics_ping|ifmib|kdump|mpath|sanbox2|sbd|scsi)$')
+                              - rule: '!self.matches(''^fence_(ack_manual|brocade|cisco_mds|compute|crosslink|dummy|evacuate|heuristics_ping|ifmib|kdump|mpath|sanbox2|sbd|scsi)$'')'
                                 message: >-
-                                  this fence agent does not switch the host off, so it proves nothing about its guests; use that of the host's management
-                                  controller or power switch
+                                  this fence agent does not switch the host off, so it proves nothing about its guests; use that of the host's
+                                  management controller or power switch
                           level:
                             type: integer
                             format: int32
@@ -298,12 +308,15 @@ spec:
                                 message: >-
                                   a password does not belong in an object that many may read; put it into the Secret quorate-fence-devices, under the
                                   key <node>.<device>.password
-                              - rule: self.all(k, !k.matches('^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path))$'))
+                              - rule: >-
+                                  self.all(k,
+                                  !k.matches('^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path))$'))
                                 reason: FieldValueForbidden
                                 messageExpression: >-
-                                  self.filter(k, k.matches('^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path))$'))[0] +
-                                  ' cannot be set: Quorate chooses the action, a missing plug must not count as off, and fence agents run no other programs
-                                  and write no passwords into logs; remove it'
+                                  self.filter(k,
+                                  k.matches('^(action|option|missing[-_]as[-_]off|verbose.*|debug.*|ssh[-_]options|.*[-_](script|path))$'))[0] + '
+                                  cannot be set: Quorate chooses the action, a missing plug must not count as off, and fence agents run no other
+                                  programs and write no passwords into logs; remove it'
                                 message: action, missing_as_off, verbose, debug and names of programs cannot be set; remove them
                               - rule: self.all(k, self[k].matches('^[ -~]*$'))
                                 message: a value has a line break or another character that fence agents cannot read; write it on one line, in ASCII
@@ -311,19 +324,33 @@ spec:
                               type: string
                               maxLength: 256
                               description: Value of the parameter.
+                          secretRef:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: 'Deprecated; remove it: passwords belong in the Secret quorate-fence-devices.'
+                            x-kubernetes-validations:
+                              - rule: oldSelf.hasValue()
+                                optionalOldSelf: true
+                                message: >-
+                                  secretRef is a former name; remove it: passwords belong in the Secret quorate-fence-devices, or run: kubectl quorate
+                                  upgrade -f FILE
                     afterSuccess:
                       type: string
-                      enum: [Recover, None]
+                      enum:
+                        - Recover
+                        - None
                       default: Recover
                       description: >-
                         What follows a proven fence. Recover: the guests start elsewhere. None: they wait until their host is back, or until you set
                         Recover. Default Recover.
                     afterFailure:
                       type: string
-                      enum: [None, Recover]
+                      enum:
+                        - None
+                        - Recover
                       description: >-
-                        What follows when no fence device confirms. None: the guests wait. Recover: they start elsewhere as soon as the watchdog's time
-                        is over (mode Both only). Default: Recover in mode Both, None in mode Hardware.
+                        What follows when no fence device confirms. None: the guests wait. Recover: they start elsewhere as soon as the watchdog's
+                        time is over (mode Both only). Default: Recover in mode Both, None in mode Hardware.
                 ignorePrechecks:
                   type: array
                   maxItems: 8
@@ -334,30 +361,47 @@ spec:
                     already. TimeInSync: the clocks differ by more than 10 s.
                   items:
                     type: string
-                    enum: [Ports, PacketSize, RoundTripTime, NoGuests, TimeInSync]
+                    enum:
+                      - Ports
+                      - PacketSize
+                      - RoundTripTime
+                      - NoGuests
+                      - TimeInSync
                     description: Name of a check.
                 removalPolicy:
                   type: string
-                  enum: [Drain, Force]
+                  enum:
+                    - Drain
+                    - Force
                   default: Drain
                   description: >-
-                    What happens when this object is deleted. The node gets no more guests, and those under HA move away. Drain: it waits until no guest
-                    is bound to the node (guests that are not under HA are yours to delete), then removes the jobs to it, with their copies. Force: it
-                    waits for no guest, and the jobs to it are removed at once. In both cases the node leaves the cluster only when its corosync is off,
-                    it is proven off, or it is detached; the condition Removable says what is missing. Default Drain.
+                    What happens when this object is deleted. The node gets no more guests, and those under HA move away. Drain: it waits until no
+                    guest is bound to the node (guests that are not under HA are yours to delete), then removes the jobs to it, with their copies.
+                    Force: it waits for no guest, and the jobs to it are removed at once. In both cases the node leaves the cluster only when its
+                    corosync is off, it is proven off, or it is detached; the condition Removable says what is missing. Default Drain.
                 detach:
                   title: NodeDetach
                   type: object
-                  required: [confirm]
+                  required:
+                    - confirm
                   description: >-
                     Separate this host from the cluster without reinstalling it. For a host that does not answer, you confirm with it that the host is
-                    off. Its agent stops corosync and wipes its files and keys. The ClusterNode stays until you delete it. Default: absent. Cannot
-                    be taken back.
+                    off. Its agent stops corosync and wipes its files and keys. The ClusterNode stays until you delete it. Default: absent. Cannot be
+                    taken back.
                   properties:
                     confirm:
                       type: string
                       maxLength: 63
                       description: The name of this node, as confirmation.
+                maintenance:
+                  type: boolean
+                  description: 'Deprecated; write availability: Maintenance for true, and availability: Active for false.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: >-
+                        maintenance is a former name; write availability: Maintenance for true, and availability: Active for false, or run: kubectl
+                        quorate upgrade -f FILE
             status:
               title: ClusterNodeStatus
               type: object
@@ -370,7 +414,12 @@ spec:
                 state:
                   title: NodeState
                   type: string
-                  enum: [Online, Maintenance, Unknown, Fence, Gone]
+                  enum:
+                    - Online
+                    - Maintenance
+                    - Unknown
+                    - Fence
+                    - Gone
                   description: >-
                     The state of the node for HA. Online: a member. Maintenance: guests leave or have left. Unknown: not a member; guests under HA
                     that belong to it wait for the proof that it is off. Fence: proven off, its Lease is being taken. Gone: removed; forgotten after
@@ -391,12 +440,14 @@ spec:
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [number]
+                  x-kubernetes-list-map-keys:
+                    - number
                   description: The addresses in use, one a link. Fixed when the node joined.
                   items:
                     title: NodeLinkAddress
                     type: object
-                    required: [number]
+                    required:
+                      - number
                     description: The address in use on one link.
                     properties:
                       number:
@@ -421,12 +472,14 @@ spec:
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [number]
+                  x-kubernetes-list-map-keys:
+                    - number
                   description: How the links are, as seen from this node.
                   items:
                     title: NodeLinkStatus
                     type: object
-                    required: [number]
+                    required:
+                      - number
                     description: One link as seen from this node.
                     properties:
                       number:
@@ -460,12 +513,15 @@ spec:
                         type: array
                         maxItems: 128
                         x-kubernetes-list-type: map
-                        x-kubernetes-list-map-keys: [nodeId]
+                        x-kubernetes-list-map-keys:
+                          - nodeId
                         description: Nodes that answer pings over this link later than the 3 ms that corosync is made for.
                         items:
                           title: SlowPeer
                           type: object
-                          required: [nodeId, milliseconds]
+                          required:
+                            - nodeId
+                            - milliseconds
                           description: One node.
                           properties:
                             nodeId:
@@ -488,7 +544,9 @@ spec:
                   items:
                     title: NodeAddress
                     type: object
-                    required: [interface, address]
+                    required:
+                      - interface
+                      - address
                     description: One address of the host.
                     properties:
                       interface:
@@ -516,7 +574,8 @@ spec:
                   title: NodeMachines
                   type: object
                   x-kubernetes-map-type: atomic
-                  required: [architecture]
+                  required:
+                    - architecture
                   description: What the host has for virtual machines. A machine is not placed on a node that lacks something that it needs.
                   properties:
                     architecture:
@@ -534,7 +593,9 @@ spec:
                     accelerator:
                       title: MachineAccelerator
                       type: string
-                      enum: [KVM, TCG]
+                      enum:
+                        - KVM
+                        - TCG
                       description: TCG is emulation, which is many times slower.
                     tpm:
                       type: boolean
@@ -580,8 +641,8 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                   description: >-
-                    Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it changes by more than a
-                    tenth, at most once a minute.
+                    Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it changes by more
+                    than a tenth, at most once a minute.
                   properties:
                     cpuMillicores:
                       type: integer
@@ -603,7 +664,10 @@ spec:
                       items:
                         title: GuestUsage
                         type: object
-                        required: [name, cpuMillicores, memoryBytes]
+                        required:
+                          - name
+                          - cpuMillicores
+                          - memoryBytes
                         description: One guest.
                         properties:
                           name:
@@ -618,6 +682,14 @@ spec:
                             type: integer
                             format: int64
                             description: Memory that it uses, in bytes.
+                    measuredAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write measurementTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'measuredAt is a former name; write measurementTime, or run: kubectl quorate upgrade -f FILE'
                 lrm:
                   title: LRMStatus
                   type: object
@@ -626,7 +698,14 @@ spec:
                     mode:
                       title: LRMMode
                       type: string
-                      enum: [Idle, Active, Lost, Maintenance, Restart, Shutdown, Stopped]
+                      enum:
+                        - Idle
+                        - Active
+                        - Lost
+                        - Maintenance
+                        - Restart
+                        - Shutdown
+                        - Stopped
                       description: >-
                         Idle: no guest under HA here, no lease held. Active: it holds the lease and works. Lost: it cannot renew the lease and starts
                         nothing new. Maintenance: the guests leave. Restart: it is being updated and the guests are frozen. Shutdown: the host goes
@@ -643,6 +722,14 @@ spec:
                       type: integer
                       format: int64
                       description: Epoch of the lease it holds (its leaseTransitions).
+                    since:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write lastTransitionTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'since is a former name; write lastTransitionTime, or run: kubectl quorate upgrade -f FILE'
                 corosync:
                   title: CorosyncStatus
                   type: object
@@ -667,13 +754,14 @@ spec:
                       type: integer
                       format: int32
                       description: >-
-                        The last order about the key that this host has followed. While the key is rotated, the fingerprint counts only together with it.
+                        The last order about the key that this host has followed. While the key is rotated, the fingerprint counts only together with
+                        it.
                     sealedKey:
                       type: string
                       maxLength: 8192
                       description: >-
-                        The key, encrypted to the Cluster's status.keyRecipient (HPKE, RFC 9180). Only there while the controllers ask for it; nobody else
-                        can read it.
+                        The key, encrypted to the Cluster's status.keyRecipient (HPKE, RFC 9180). Only there while the controllers ask for it; nobody
+                        else can read it.
                     tokenMilliseconds:
                       type: integer
                       format: int32
@@ -703,15 +791,18 @@ spec:
                     qdeviceFlags:
                       type: string
                       maxLength: 63
-                      description: >-
-                        Flags of the QDevice on this node: A or NA (alive), V or NV (votes), MW or NMW (master wins), for
-                        example A,V,NMW.
+                      description: 'Flags of the QDevice on this node: A or NA (alive), V or NV (votes), MW or NMW (master wins), for example A,V,NMW.'
                     qdeviceService:
                       type: string
-                      enum: [NotInstalled, Stopped, Running, Failed, Refused]
+                      enum:
+                        - NotInstalled
+                        - Stopped
+                        - Running
+                        - Failed
+                        - Refused
                       description: >-
-                        The service corosync-qdevice of the host, which fetches the outside vote. Only shown while the Cluster has a QDevice.
-                        Refused: the server is a guest of this cluster.
+                        The service corosync-qdevice of the host, which fetches the outside vote. Only shown while the Cluster has a QDevice. Refused:
+                        the server is a guest of this cluster.
                     qdeviceMessage:
                       type: string
                       maxLength: 1024
@@ -727,10 +818,11 @@ spec:
                           description: The version that was to be loaded.
                         outcome:
                           type: string
-                          enum: [Loaded, Restored, Refused]
-                          description: >-
-                            Loaded: it runs. Restored: loading failed and the file before it is back. Refused: nothing was
-                            changed, see message.
+                          enum:
+                            - Loaded
+                            - Restored
+                            - Refused
+                          description: 'Loaded: it runs. Restored: loading failed and the file before it is back. Refused: nothing was changed, see message.'
                         message:
                           type: string
                           maxLength: 1024
@@ -739,6 +831,14 @@ spec:
                           type: string
                           format: date-time
                           description: When.
+                        at:
+                          type: string
+                          format: date-time
+                          description: Deprecated; write loadTime.
+                          x-kubernetes-validations:
+                            - rule: oldSelf.hasValue()
+                              optionalOldSelf: true
+                              message: 'at is a former name; write loadTime, or run: kubectl quorate upgrade -f FILE'
                 found:
                   title: FoundOnHost
                   type: object
@@ -758,12 +858,15 @@ spec:
                       type: array
                       maxItems: 1024
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       description: Guests of this namespace that run here, or ran here before.
-                      items: &foundGuest
+                      items:
                         title: FoundGuest
                         type: object
-                        required: [name, running]
+                        required:
+                          - name
+                          - running
                         description: One guest.
                         properties:
                           name:
@@ -791,10 +894,13 @@ spec:
                       maxItems: 4096
                       x-kubernetes-list-type: atomic
                       description: Volumes on the storages of the Cluster.
-                      items: &foundDisk
+                      items:
                         title: FoundDisk
                         type: object
-                        required: [vmid, volume, storageName]
+                        required:
+                          - vmid
+                          - volume
+                          - storageName
                         description: One volume.
                         properties:
                           vmid:
@@ -824,7 +930,8 @@ spec:
                   title: SoughtOnHost
                   type: object
                   description: What the host has of Guests that have no node. Only shown while there are such Guests.
-                  required: [guestUids]
+                  required:
+                    - guestUids
                   properties:
                     guestUids:
                       type: array
@@ -839,15 +946,74 @@ spec:
                       type: array
                       maxItems: 1024
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
+                      x-kubernetes-list-map-keys:
+                        - name
                       description: Guests of these names that run here, or ran here before.
-                      items: *foundGuest
+                      items:
+                        title: FoundGuest
+                        type: object
+                        required:
+                          - name
+                          - running
+                        description: One guest.
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            description: Its name.
+                          running:
+                            type: boolean
+                            description: It has a process on this host.
+                          vmid:
+                            type: integer
+                            format: int64
+                            description: Its id when it last ran here; absent when the host does not remember it.
+                          uids:
+                            type: array
+                            maxItems: 16
+                            x-kubernetes-list-type: atomic
+                            description: Uids of the Guest objects it ran here for.
+                            items:
+                              type: string
+                              maxLength: 64
+                              description: Uid of a Guest object.
                     disks:
                       type: array
                       maxItems: 4096
                       x-kubernetes-list-type: atomic
                       description: Their volumes on this host.
-                      items: *foundDisk
+                      items:
+                        title: FoundDisk
+                        type: object
+                        required:
+                          - vmid
+                          - volume
+                          - storageName
+                        description: One volume.
+                        properties:
+                          vmid:
+                            type: integer
+                            format: int64
+                            description: The id of its guest, as its name says.
+                          volume:
+                            type: string
+                            maxLength: 63
+                            description: Name of the volume.
+                          storageName:
+                            type: string
+                            maxLength: 63
+                            description: Name of the storage.
+                          uid:
+                            type: string
+                            maxLength: 64
+                            description: Uid of the Guest object to which the volume belongs.
+                          shared:
+                            type: boolean
+                            description: Its storage is the same on all nodes.
+                          replicaOf:
+                            type: string
+                            maxLength: 63
+                            description: The job whose copy it is; absent for a disk of its own.
                 agent:
                   title: AgentStatus
                   type: object
@@ -859,8 +1025,10 @@ spec:
                       description: Its version.
                     mode:
                       type: string
-                      enum: [DaemonSet, SystemdUnit]
-                      description: "DaemonSet: a pod on the host. SystemdUnit: a unit of a host that is no Kubernetes node."
+                      enum:
+                        - DaemonSet
+                        - SystemdUnit
+                      description: 'DaemonSet: a pod on the host. SystemdUnit: a unit of a host that is no Kubernetes node.'
                     lastSeenTime:
                       type: string
                       format: date-time
@@ -884,6 +1052,14 @@ spec:
                           minimum: 1
                           maximum: 65535
                           description: TCP port.
+                    lastSeen:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write lastSeenTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'lastSeen is a former name; write lastSeenTime, or run: kubectl quorate upgrade -f FILE'
                 watchdog:
                   title: WatchdogStatus
                   type: object
@@ -924,18 +1100,21 @@ spec:
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
+                  x-kubernetes-list-map-keys:
+                    - name
                   description: The checks before the host joins. Absent when it has joined.
                   items:
                     title: Precheck
                     type: object
-                    required: [name, passed]
+                    required:
+                      - name
+                      - passed
                     description: One check.
                     properties:
                       name:
                         type: string
                         maxLength: 63
-                        description: "Which: CorosyncVersion, ForeignCluster, NoGuests, Addresses, Ports, PacketSize, RoundTripTime, TimeInSync."
+                        description: 'Which: CorosyncVersion, ForeignCluster, NoGuests, Addresses, Ports, PacketSize, RoundTripTime, TimeInSync.'
                       passed:
                         type: boolean
                         description: Whether it passed; a passed check may carry a warning in its message.
@@ -966,7 +1145,12 @@ spec:
                     order:
                       title: FenceOrder
                       type: object
-                      required: [uid, nodeName, level, boot, failures]
+                      required:
+                        - uid
+                        - nodeName
+                        - level
+                        - boot
+                        - failures
                       description: What the CRM asks of the fence devices of this node. Absent when it asks nothing.
                       properties:
                         uid:
@@ -989,8 +1173,8 @@ spec:
                           type: string
                           maxLength: 63
                           description: >-
-                            The last renewal of that Lease. If the host has renewed it since, it is left alone. Absent when a person asked for the fence:
-                            then the host may be there.
+                            The last renewal of that Lease. If the host has renewed it since, it is left alone. Absent when a person asked for the
+                            fence: then the host may be there.
                         failures:
                           type: integer
                           format: int32
@@ -1011,11 +1195,13 @@ spec:
                         by:
                           type: string
                           maxLength: 63
-                          description: "What proved it: Watchdog, Released, ByHand, or the names of fence devices."
+                          description: 'What proved it: Watchdog, Released, ByHand, or the names of fence devices.'
                         proof:
                           title: FenceProof
                           type: object
-                          required: [decisionTime, lease]
+                          required:
+                            - decisionTime
+                            - lease
                           description: >-
                             What the controllers decided on when they took the node's Lease. `kubectl quorate prove` checks it again. Times are in
                             milliseconds before that moment. Absent in the record of an earlier version.
@@ -1027,10 +1213,12 @@ spec:
                             evidence:
                               title: FenceEvidence
                               type: string
-                              enum: [Silence, Membership]
+                              enum:
+                                - Silence
+                                - Membership
                               description: >-
-                                Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents had
-                                reported memberships without it for long enough. Absent: it was proven without time, see `by`.
+                                Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents
+                                had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
                             lease:
                               title: ProofLease
                               type: object
@@ -1039,7 +1227,7 @@ spec:
                                 holder:
                                   type: string
                                   maxLength: 253
-                                  description: "Who held it: a node and its boot. Absent: nobody, because its agent had given it back."
+                                  description: 'Who held it: a node and its boot. Absent: nobody, because its agent had given it back.'
                                 epoch:
                                   type: integer
                                   format: int64
@@ -1051,7 +1239,7 @@ spec:
                                 unchangedMilliseconds:
                                   type: integer
                                   format: int64
-                                  description: "When its last renewal was seen. Absent: under a quorum override, nobody counts that."
+                                  description: 'When its last renewal was seen. Absent: under a quorum override, nobody counts that.'
                                 contactMilliseconds:
                                   type: integer
                                   format: int64
@@ -1125,7 +1313,9 @@ spec:
                               items:
                                 title: ProofMembership
                                 type: object
-                                required: [members, reports]
+                                required:
+                                  - members
+                                  - reports
                                 description: One membership.
                                 properties:
                                   ringId:
@@ -1204,16 +1394,29 @@ spec:
                                           type: integer
                                           format: int64
                                           description: For how long nothing had come from the node over any link, when the report was made.
+                        at:
+                          type: string
+                          format: date-time
+                          description: Deprecated; write fenceTime.
+                          x-kubernetes-validations:
+                            - rule: oldSelf.hasValue()
+                              optionalOldSelf: true
+                              message: 'at is a former name; write fenceTime, or run: kubectl quorate upgrade -f FILE'
                 fenceAnswers:
                   type: array
                   maxItems: 128
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [uid]
+                  x-kubernetes-list-map-keys:
+                    - uid
                   description: What this node's agent has done with the fence devices of other nodes, while they are being fenced.
                   items:
                     title: FenceAnswer
                     type: object
-                    required: [uid, nodeName, outcome, message]
+                    required:
+                      - uid
+                      - nodeName
+                      - outcome
+                      - message
                     description: The answer to one order.
                     properties:
                       uid:
@@ -1227,10 +1430,12 @@ spec:
                       outcome:
                         title: FenceOutcome
                         type: string
-                        enum: ["Off", Failed]
+                        enum:
+                          - 'Off'
+                          - Failed
                         description: >-
-                          Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a device did not
-                          answer.
+                          Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a device
+                          did not answer.
                       message:
                         type: string
                         maxLength: 512
@@ -1239,14 +1444,19 @@ spec:
                   type: array
                   maxItems: 128
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [nodeName, deviceName]
+                  x-kubernetes-list-map-keys:
+                    - nodeName
+                    - deviceName
                   description: >-
-                    What the fence devices of another node said when this node's agent asked them last. Each node is looked after by one agent, which asks
-                    its devices for their status every five minutes.
+                    What the fence devices of another node said when this node's agent asked them last. Each node is looked after by one agent, which
+                    asks its devices for their status every five minutes.
                   items:
                     title: FenceDeviceCheck
                     type: object
-                    required: [nodeName, deviceName, outcome]
+                    required:
+                      - nodeName
+                      - deviceName
+                      - outcome
                     description: One fence device.
                     properties:
                       nodeName:
@@ -1260,10 +1470,13 @@ spec:
                       outcome:
                         title: FenceDeviceOutcome
                         type: string
-                        enum: [Works, Failed, Mistaken]
+                        enum:
+                          - Works
+                          - Failed
+                          - Mistaken
                         description: >-
-                          Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work, so it belongs
-                          to something else. HA does not use such a device.
+                          Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work, so it
+                          belongs to something else. HA does not use such a device.
                       message:
                         type: string
                         maxLength: 512
@@ -1272,17 +1485,24 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
                     What is true at the moment, each with a reason and a message: Ready (the summary), Member (in the quorate membership), AgentReady,
-                    HostAssigned (False: the host is not assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a ClusterNode for it,
-                    too), LinksHealthy, WatchdogArmed, SignInLasts (False when the client
-                    certificate of an agent outside of Kubernetes ends soon), GuestsConfined (machines run as their own users and see only their own
-                    files of the host), Accelerated (False: machines are emulated, or the host has no QEMU), FencingWorks (its fence devices answer; absent without devices), Removable (why it can or cannot be removed), AddressDrift (a host name resolves to another address now).
+                    HostAssigned (False: the host is not assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a
+                    ClusterNode for it, too), LinksHealthy, WatchdogArmed, SignInLasts (False when the client certificate of an agent outside of
+                    Kubernetes ends soon), GuestsConfined (machines run as their own users and see only their own files of the host), Accelerated
+                    (False: machines are emulated, or the host has no QEMU), FencingWorks (its fence devices answer; absent without devices),
+                    Removable (why it can or cannot be removed), AddressDrift (a host name resolves to another address now).
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -1292,7 +1512,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -1312,3 +1535,11 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                stateSince:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write lastTransitionTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'stateSince is a former name; write lastTransitionTime, or run: kubectl quorate upgrade -f FILE'

@@ -11,8 +11,10 @@ spec:
     listKind: GuestList
     plural: guests
     singular: guest
-    shortNames: [qg]
-    categories: [quorate]
+    shortNames:
+      - qg
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -75,33 +77,31 @@ spec:
             A virtual machine or a service that runs on one of the hosts. It is started when it is under HA: by an HAResource of the same name, or an
             HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to other hosts. Notes are the annotation
             quorate.dev/notes.
-          required: [spec]
+          required:
+            - spec
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$') && self.metadata.name.size() <= 40
               fieldPath: .metadata.name
               message: not a name for a guest; use at most 40 lower-case letters, digits and inner hyphens
             - rule: >-
-                !has(self.status) || !has(self.status.volumes) || !has(self.spec.volumes) || !self.spec.volumes.exists(v,
-                !(has(oldSelf.spec.volumes) && oldSelf.spec.volumes.exists(o, o.name == v.name)) &&
-                self.status.volumes.exists(k, k.name == v.name && has(k.storageName) && has(k.size) && (k.storageName != v.storageName ||
-                (isQuantity(v.size) && quantity(v.size).isLessThan(quantity(k.size))))))
+                !has(self.status) || !has(self.status.volumes) || !has(self.spec.volumes) || !self.spec.volumes.exists(v, !(has(oldSelf.spec.volumes)
+                && oldSelf.spec.volumes.exists(o, o.name == v.name)) && self.status.volumes.exists(k, k.name == v.name && has(k.storageName) &&
+                has(k.size) && (k.storageName != v.storageName || (isQuantity(v.size) && quantity(v.size).isLessThan(quantity(k.size))))))
               fieldPath: .spec.volumes
               reason: FieldValueForbidden
               message: >-
-                the guest had a volume of this name before, and its disk is still there (see status.volumes); add it on the same storage and no smaller, or
-                take another name
+                the guest had a volume of this name before, and its disk is still there (see status.volumes); add it on the same storage and no
+                smaller, or take another name
             - rule: >-
-                !has(self.status) || !has(self.status.volumes) || !has(self.spec.volumes) || !self.spec.volumes.exists(v,
-                !(has(oldSelf.spec.volumes) && oldSelf.spec.volumes.exists(o, o.name == v.name))) ||
-                self.status.volumes.size() + self.spec.volumes.filter(v, !self.status.volumes.exists(k, k.name == v.name)).size() <= 32
+                !has(self.status) || !has(self.status.volumes) || !has(self.spec.volumes) || !self.spec.volumes.exists(v, !(has(oldSelf.spec.volumes)
+                && oldSelf.spec.volumes.exists(o, o.name == v.name))) || self.status.volumes.size() + self.spec.volumes.filter(v,
+                !self.status.volumes.exists(k, k.name == v.name)).size() <= 32
               fieldPath: .spec.volumes
               reason: FieldValueForbidden
-              message: >-
-                the guest would have had more than 32 volumes, and status.volumes can name no more; add an earlier one again, or make another Guest
-            # Only a change of the wish is checked. An object that is stored already must stay writable for its agent.
+              message: the guest would have had more than 32 volumes, and status.volumes can name no more; add an earlier one again, or make another Guest
             - rule: >-
-                !has(self.spec.vmid) || (has(oldSelf.spec.vmid) && self.spec.vmid == oldSelf.spec.vmid) || !has(self.status) ||
-                !has(self.status.vmid) || self.spec.vmid == self.status.vmid
+                !has(self.spec.vmid) || (has(oldSelf.spec.vmid) && self.spec.vmid == oldSelf.spec.vmid) || !has(self.status) || !has(self.status.vmid)
+                || self.spec.vmid == self.status.vmid
               fieldPath: .spec.vmid
               reason: FieldValueForbidden
               message: the guest has another vmid (status.vmid), and its volumes are named after it; leave spec.vmid out, or write that one
@@ -122,18 +122,18 @@ spec:
               type: object
               description: What the guest is. Exactly one of machine, container and service is given.
               x-kubernetes-validations:
-                - rule: "[has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1"
+                - rule: '[has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1'
                   messageExpression: >-
-                    has(self.machine) || has(self.container) || has(self.service) ? 'a guest is one thing; keep one of machine, container and service and
-                    remove the others' : 'nothing says what the guest is; give one of machine, container and service'
+                    has(self.machine) || has(self.container) || has(self.service) ? 'a guest is one thing; keep one of machine, container and service
+                    and remove the others' : 'nothing says what the guest is; give one of machine, container and service'
                   message: give exactly one of machine, container and service
                 - rule: >-
-                    !has(self.machine) || has(self.machine.image) || has(self.machine.kernel) || has(self.machine.xml) ||
-                    has(self.machine.networks) || has(self.machine.cdDrives) || (has(self.volumes) && self.volumes.size() > 0)
+                    !has(self.machine) || has(self.machine.image) || has(self.machine.kernel) || has(self.machine.xml) || has(self.machine.networks)
+                    || has(self.machine.cdDrives) || (has(self.volumes) && self.volumes.size() > 0)
                   fieldPath: .volumes
                   reason: FieldValueRequired
                   message: the machine has nothing to boot from; give it a volume, or machine.kernel
-                - rule: "!has(self.machine) || !has(self.machine.image) || (has(self.volumes) && self.volumes.size() > 0)"
+                - rule: '!has(self.machine) || !has(self.machine.image) || (has(self.volumes) && self.volumes.size() > 0)'
                   fieldPath: .volumes
                   reason: FieldValueRequired
                   message: machine.image fills the volume to boot from, and there is none; add one that is large enough for it, or remove the image
@@ -146,23 +146,22 @@ spec:
                   reason: FieldValueForbidden
                   message: only a machine has buses; remove bus
                 - rule: >-
-                    !has(self.machine) || !((has(self.machine.firmware) && self.machine.firmware == 'UEFI') || (has(self.machine.tpm) && self.machine.tpm ==
-                    'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v, v.name in ['uefi-vars', 'uefi-secure-vars',
-                    'tpm-state']))
+                    !has(self.machine) || !((has(self.machine.firmware) && self.machine.firmware == 'UEFI') || (has(self.machine.tpm) &&
+                    self.machine.tpm == 'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v, v.name in
+                    ['uefi-vars', 'uefi-secure-vars', 'tpm-state']))
                   fieldPath: .volumes
                   message: >-
-                    UEFI and a TPM keep their state beside the first volume, as uefi-vars, uefi-secure-vars and tpm-state; give the machine a volume, and none
-                    of these names
+                    UEFI and a TPM keep their state beside the first volume, as uefi-vars, uefi-secure-vars and tpm-state; give the machine a volume,
+                    and none of these names
                 - rule: >-
                     !has(self.machine) || !has(self.machine.cdDrives) || !has(self.volumes) || !self.machine.cdDrives.exists(d, has(d.bootOrder) &&
                     self.volumes.exists(v, has(v.bootOrder) && v.bootOrder == d.bootOrder))
                   fieldPath: .machine.cdDrives
                   message: a CD drive and a volume have the same bootOrder; give each its own, the lowest is tried first
-                - rule: >-
-                    !has(self.readinessProbe) || self.readinessProbe.type != 'GuestAgent' || (has(self.machine) && self.machine.agent == 'Enabled')
+                - rule: '!has(self.readinessProbe) || self.readinessProbe.type != ''GuestAgent'' || (has(self.machine) && self.machine.agent == ''Enabled'')'
                   fieldPath: .readinessProbe
                   message: the probe asks the guest agent, and the guest has none; set machine.agent to Enabled, or use type TCP
-                - rule: "!has(self.machine) || self.resources.cpu > 0"
+                - rule: '!has(self.machine) || self.resources.cpu > 0'
                   fieldPath: .resources.cpu
                   message: a machine needs at least one CPU; only a container or service can be without a limit
                 - rule: >-
@@ -170,7 +169,7 @@ spec:
                     !quantity(self.resources.memory).isLessThan(quantity('16Mi'))
                   fieldPath: .resources.memory
                   message: too little for a machine; give it at least 16Mi, for most systems 512Mi or more
-                - rule: has(self.machine) == has(oldSelf.machine) && has(self.container) == has(oldSelf.container)
+                - rule: oldSelf.?nodeName.hasValue() || (has(self.machine) == has(oldSelf.machine) && has(self.container) == has(oldSelf.container))
                   reason: FieldValueForbidden
                   message: a machine, container or service cannot become another kind of guest; delete the Guest and make a new one
               properties:
@@ -180,15 +179,15 @@ spec:
                   minimum: 1
                   maximum: 999999999
                   description: >-
-                    The number that a new guest gets, if no other guest has it. Default: one of Cluster.spec.guestIds that no guest ever had. The guest
-                    keeps its number (status.vmid), so this can be left out at any time, but not changed to another one.
+                    The number that a new guest gets, if no other guest has it. Default: one of Cluster.spec.guestIds that no guest ever had. The
+                    guest keeps its number (status.vmid), so this can be left out at any time, but not changed to another one.
                 initialNodeName:
                   type: string
                   minLength: 1
                   maxLength: 63
                   description: >-
-                    The node where a new guest is made. Default: the least loaded one that can have it. Read once: after that it has no effect, and can
-                    stay, change or go. status.nodeName says where the guest is now. To move it, create a Migration.
+                    The node where a new guest is made. Default: the least loaded one that can have it. Read once: after that it has no effect, and
+                    can stay, change or go. status.nodeName says where the guest is now. To move it, create a Migration.
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                       message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
@@ -212,14 +211,17 @@ spec:
                   minimum: 0
                   maximum: 3600
                   default: 0
-                  description: Seconds that a node that has booted waits after the start of this guest, before it starts the next one by order and vmid. Default 0.
+                  description: >-
+                    Seconds that a node that has booted waits after the start of this guest, before it starts the next one by order and vmid. Default
+                    0.
                 readinessProbe:
                   title: GuestReadinessProbe
                   type: object
-                  required: [type]
+                  required:
+                    - type
                   description: >-
-                    Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves the guest. Default:
-                    none, a guest that runs is Ready.
+                    Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves the guest.
+                    Default: none, a guest that runs is Ready.
                   x-kubernetes-validations:
                     - rule: (self.type == 'TCP') == has(self.port)
                       fieldPath: .port
@@ -231,8 +233,10 @@ spec:
                     type:
                       title: GuestProbeType
                       type: string
-                      enum: [TCP, GuestAgent]
-                      description: "TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers."
+                      enum:
+                        - TCP
+                        - GuestAgent
+                      description: 'TCP: the guest''s host can connect to the port. GuestAgent: the QEMU guest agent answers.'
                     port:
                       type: integer
                       format: int32
@@ -242,7 +246,7 @@ spec:
                     address:
                       type: string
                       maxLength: 45
-                      description: "The IP address to connect to. Default: the first of status.addresses for a machine, 127.0.0.1 for a service."
+                      description: 'The IP address to connect to. Default: the first of status.addresses for a machine, 127.0.0.1 for a service.'
                       x-kubernetes-validations:
                         - rule: isIP(self)
                           message: not an IP address; write one such as 192.0.2.10
@@ -262,7 +266,7 @@ spec:
                   title: GuestResources
                   type: object
                   default: {}
-                  description: "CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start."
+                  description: 'CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.'
                   properties:
                     cpu:
                       type: integer
@@ -279,35 +283,42 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
                           message: not a whole amount of memory of at least 1Mi; write it as in 512Mi or 2Gi
-                        - rule: "!self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') || !isQuantity(self) || quantity(self).isLessThan(quantity('8Pi'))"
+                        - rule: '!self.matches(''^[0-9]+([kMGTPE]|[KMGTPE]i)?$'') || !isQuantity(self) || quantity(self).isLessThan(quantity(''8Pi''))'
                           message: more than any host has; write less than 8Pi, such as 2Gi
                 volumes:
                   type: array
                   maxItems: 16
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
-                  description: "Disks of the guest. A machine boots from the first one, or as bootOrder says. Default: none."
+                  x-kubernetes-list-map-keys:
+                    - name
+                  description: 'Disks of the guest. A machine boots from the first one, or as bootOrder says. Default: none.'
                   x-kubernetes-validations:
                     - rule: self.all(a, !has(a.bootOrder) || self.exists_one(b, has(b.bootOrder) && b.bootOrder == a.bootOrder))
                       message: two volumes have the same bootOrder; give each its own, the lowest is tried first
                   items:
                     title: GuestVolume
                     type: object
-                    required: [name, storageName, size]
+                    required:
+                      - name
+                      - storageName
+                      - size
                     description: One disk.
                     x-kubernetes-validations:
-                      - rule: self.storageName == oldSelf.storageName
+                      - rule: oldSelf.?storage.hasValue() || (self.storageName == oldSelf.storageName)
                         fieldPath: .storageName
                         reason: FieldValueForbidden
                         messageExpression: >-
-                          'volume "' + self.name + '" is on storage "' + oldSelf.storageName + '" and stays there; add a volume with another name and copy the data'
+                          'volume "' + self.name + '" is on storage "' + oldSelf.storageName + '" and stays there; add a volume with another name and
+                          copy the data'
                         message: a volume stays on its storage; add a volume with another name and copy the data
-                      - rule: "!isQuantity(self.size) || !isQuantity(oldSelf.size) || quantity(self.size).compareTo(quantity(oldSelf.size)) >= 0"
+                      - rule: >-
+                          oldSelf.?storage.hasValue() || (!isQuantity(self.size) || !isQuantity(oldSelf.size) ||
+                          quantity(self.size).compareTo(quantity(oldSelf.size)) >= 0)
                         fieldPath: .size
                         reason: FieldValueForbidden
                         messageExpression: >-
-                          'volume "' + self.name + '" cannot shrink from ' + oldSelf.size + ' to ' + self.size + ', that would cut off data; add a smaller volume and
-                          copy what you need'
+                          'volume "' + self.name + '" cannot shrink from ' + oldSelf.size + ' to ' + self.size + ', that would cut off data; add a
+                          smaller volume and copy what you need'
                         message: a volume cannot shrink, that would cut off data; add a smaller volume and copy what you need
                     properties:
                       name:
@@ -334,7 +345,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
                             message: not a whole size of at least 1Mi; write it as in 64Mi or 8Gi
-                          - rule: "!self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') || !isQuantity(self) || quantity(self).isLessThan(quantity('8Pi'))"
+                          - rule: '!self.matches(''^[0-9]+([kMGTPE]|[KMGTPE]i)?$'') || !isQuantity(self) || quantity(self).isLessThan(quantity(''8Pi''))'
                             message: more than a volume can have; write less than 8Pi, such as 8Gi
                       bootOrder:
                         type: integer
@@ -342,29 +353,43 @@ spec:
                         minimum: 1
                         maximum: 100
                         description: >-
-                          Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those without it are
-                          not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at the next start.
+                          Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those without
+                          it are not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at the next start.
                       bus:
                         title: DiskBus
                         type: string
-                        enum: [VirtIO, SCSI, SATA]
+                        enum:
+                          - VirtIO
+                          - SCSI
+                          - SATA
                         description: >-
-                          How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A change takes
-                          effect at the next start.
+                          How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A
+                          change takes effect at the next start.
                       replicate:
                         type: boolean
                         default: true
-                        description: Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory, which is never replicated.
+                        description: >-
+                          Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory, which is
+                          never replicated.
+                      storage:
+                        type: string
+                        minLength: 1
+                        maxLength: 40
+                        description: Deprecated; write storageName.
+                        x-kubernetes-validations:
+                          - rule: oldSelf.hasValue()
+                            optionalOldSelf: true
+                            message: 'storage is a former name; write storageName, or run: kubectl quorate upgrade -f FILE'
                 machine:
                   title: GuestMachine
                   type: object
                   description: A virtual machine.
                   x-kubernetes-validations:
-                    - rule: "!has(self.xml) || self.driver == 'Libvirt'"
+                    - rule: '!has(self.xml) || self.driver == ''Libvirt'''
                       fieldPath: .xml
                       reason: FieldValueForbidden
                       message: a definition as XML is for libvirt; set driver to Libvirt, or remove xml
-                    - rule: "!has(self.xml) || !(has(self.kernel) || has(self.initrd) || has(self.commandLine) || has(self.networks))"
+                    - rule: '!has(self.xml) || !(has(self.kernel) || has(self.initrd) || has(self.commandLine) || has(self.networks))'
                       fieldPath: .xml
                       reason: FieldValueForbidden
                       message: xml replaces kernel, initrd, commandLine and networks; remove them, or remove xml
@@ -372,34 +397,35 @@ spec:
                       fieldPath: .kernel
                       reason: FieldValueRequired
                       message: initrd and commandLine have an effect with a kernel only; give kernel, or remove them
-                    - rule: "!has(self.secureBoot) || self.secureBoot == 'Disabled' || (has(self.firmware) && self.firmware == 'UEFI')"
+                    - rule: '!has(self.secureBoot) || self.secureBoot == ''Disabled'' || (has(self.firmware) && self.firmware == ''UEFI'')'
                       fieldPath: .secureBoot
                       message: Secure Boot needs UEFI; set firmware to UEFI, or remove secureBoot
                     - rule: has(self.cloudInit) || !has(self.networks) || !self.networks.exists(n, has(n.address))
                       fieldPath: .cloudInit
                       reason: FieldValueRequired
-                      message: "an address is set by cloud-init; add cloudInit: {}, or remove the address"
+                      message: 'an address is set by cloud-init; add cloudInit: {}, or remove the address'
                     - rule: self.driver == oldSelf.driver
                       fieldPath: .driver
                       reason: FieldValueForbidden
-                      messageExpression: >-
-                        'the driver of a machine stays ' + oldSelf.driver + '; delete the Guest and make a new one'
+                      messageExpression: '''the driver of a machine stays '' + oldSelf.driver + ''; delete the Guest and make a new one'''
                       message: the driver of a machine cannot change; delete the Guest and make a new one
                   properties:
                     driver:
                       title: MachineDriver
                       type: string
-                      enum: [QEMU, Libvirt]
+                      enum:
+                        - QEMU
+                        - Libvirt
                       default: QEMU
-                      description: "QEMU: run as a systemd unit of the host. Libvirt: not run by this version. Default QEMU. Cannot change."
+                      description: 'QEMU: run as a systemd unit of the host. Libvirt: not run by this version. Default QEMU. Cannot change.'
                     image:
                       type: string
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a GuestImage, or else of a file in the image folder of the host (/var/lib/quorate/images), never a path. It becomes the
-                        content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read again after that. Default: none,
-                        the volume starts empty.
+                        Name of a GuestImage, or else of a file in the image folder of the host (/var/lib/quorate/images), never a path. It becomes
+                        the content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read again after that.
+                        Default: none, the volume starts empty.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
@@ -408,7 +434,8 @@ spec:
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Kernel to boot directly. Default: none, the machine boots from its first volume.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Kernel to boot directly. Default:
+                        none, the machine boots from its first volume.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
@@ -417,14 +444,15 @@ spec:
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Initial ramdisk for the kernel. Default: none.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Initial ramdisk for the kernel.
+                        Default: none.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
                     commandLine:
                       type: string
                       maxLength: 1024
-                      description: "Command line for the kernel. Default: console=ttyS0."
+                      description: 'Command line for the kernel. Default: console=ttyS0.'
                       x-kubernetes-validations:
                         - rule: self.matches('^[ -~]*$')
                           message: a kernel command line is one line of printable ASCII characters; remove the others
@@ -432,8 +460,9 @@ spec:
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
-                      description: "Network interfaces. Default: none."
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'Network interfaces. Default: none.'
                       x-kubernetes-validations:
                         - rule: >-
                             self.all(a, !has(a.macAddress) || self.exists_one(b, has(b.macAddress) && b.macAddress.lowerAscii() ==
@@ -442,7 +471,9 @@ spec:
                       items:
                         title: GuestNetwork
                         type: object
-                        required: [name, bridge]
+                        required:
+                          - name
+                          - bridge
                         description: One network interface.
                         x-kubernetes-validations:
                           - rule: has(self.address) || !has(self.gateway)
@@ -470,7 +501,7 @@ spec:
                           macAddress:
                             type: string
                             maxLength: 17
-                            description: "Hardware address, for example 52:54:00:12:34:56. Default: derived from cluster, vmid and name, so it stays the same."
+                            description: 'Hardware address, for example 52:54:00:12:34:56. Default: derived from cluster, vmid and name, so it stays the same.'
                             x-kubernetes-validations:
                               - rule: self.matches('^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$')
                                 message: not the hardware address of one interface; write it as in 52:54:00:12:34:56
@@ -479,56 +510,68 @@ spec:
                           model:
                             title: NetworkCardModel
                             type: string
-                            enum: [VirtIO, E1000e]
+                            enum:
+                              - VirtIO
+                              - E1000e
                             description: The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
                           vlan:
                             type: integer
                             format: int32
                             minimum: 1
                             maximum: 4094
-                            description: "VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's default VLAN."
+                            description: >-
+                              VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+                              default VLAN.
                           address:
                             type: string
                             maxLength: 49
-                            description: "Static address with its prefix length, set by cloud-init, for example 192.0.2.10/24. Default: DHCP."
+                            description: 'Static address with its prefix length, set by cloud-init, for example 192.0.2.10/24. Default: DHCP.'
                             x-kubernetes-validations:
                               - rule: isCIDR(self)
                                 message: not an address with a prefix length; write it as in 192.0.2.10/24
                           gateway:
                             type: string
                             maxLength: 45
-                            description: "The default gateway, set by cloud-init. Default: none."
+                            description: 'The default gateway, set by cloud-init. Default: none.'
                             x-kubernetes-validations:
                               - rule: isIP(self)
                                 message: not an IP address; write one such as 192.0.2.1
                     firmware:
                       title: MachineFirmware
                       type: string
-                      enum: [BIOS, UEFI]
+                      enum:
+                        - BIOS
+                        - UEFI
                       description: With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
                     secureBoot:
                       title: SecureBootSetting
                       type: string
-                      enum: [Enabled, Disabled]
+                      enum:
+                        - Enabled
+                        - Disabled
                       description: >-
-                        Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has its own UEFI variables.
-                        Default Disabled.
+                        Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has its own UEFI
+                        variables. Default Disabled.
                     tpm:
                       title: TPMSetting
                       type: string
-                      enum: [Enabled, Disabled]
+                      enum:
+                        - Enabled
+                        - Disabled
                       description: A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default Disabled.
                     operatingSystem:
                       title: MachineOperatingSystem
                       type: string
-                      enum: [Linux, Windows]
+                      enum:
+                        - Linux
+                        - Windows
                       description: Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
                     cpuModel:
                       type: string
                       maxLength: 63
                       description: >-
-                        A CPU model of QEMU, as in ClusterNode.status.machines.cpuModels, or host. Default: the one in status.hardware, which for a new guest is the
-                        best that all nodes share.
+                        A CPU model of QEMU, as in ClusterNode.status.machines.cpuModels, or host. Default: the one in status.hardware, which for a
+                        new guest is the best that all nodes share.
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9_.-]*$')
                           message: not a CPU model; write host, or one of ClusterNode.status.machines.cpuModels, such as Skylake-Server-v3
@@ -536,8 +579,8 @@ spec:
                       type: string
                       maxLength: 63
                       description: >-
-                        A version of the q35 machine, as in ClusterNode.status.machines.machineTypes. Default: the one in status.hardware, which for a new guest is
-                        the newest that all nodes share.
+                        A version of the q35 machine, as in ClusterNode.status.machines.machineTypes. Default: the one in status.hardware, which for a
+                        new guest is the newest that all nodes share.
                       x-kubernetes-validations:
                         - rule: self.matches('^pc-q35-[a-z0-9.]+$')
                           message: not a machine type with a version; write one of ClusterNode.status.machines.machineTypes, such as pc-q35-7.2
@@ -545,15 +588,18 @@ spec:
                       type: array
                       maxItems: 4
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
-                      description: "CD drives, each with an image in it. Default: none."
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'CD drives, each with an image in it. Default: none.'
                       x-kubernetes-validations:
                         - rule: self.all(a, !has(a.bootOrder) || self.exists_one(b, has(b.bootOrder) && b.bootOrder == a.bootOrder))
                           message: two CD drives have the same bootOrder; give each its own, the lowest is tried first
                       items:
                         title: GuestCDDrive
                         type: object
-                        required: [name, image]
+                        required:
+                          - name
+                          - image
                         description: One CD drive.
                         properties:
                           name:
@@ -578,18 +624,19 @@ spec:
                             minimum: 1
                             maximum: 100
                             description: >-
-                              Place in the boot order, which it shares with the volumes. Default: after the volumes, so an installer runs while the disk is empty.
+                              Place in the boot order, which it shares with the volumes. Default: after the volumes, so an installer runs while the
+                              disk is empty.
                     cloudInit:
                       title: GuestCloudInit
                       type: object
                       description: >-
-                        Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole life. Addresses are set in
-                        networks. Default: no seed.
+                        Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole life.
+                        Addresses are set in networks. Default: no seed.
                       properties:
                         user:
                           type: string
                           maxLength: 32
-                          description: "The user that gets the keys and the password, and may use sudo. Default: the image's default user."
+                          description: 'The user that gets the keys and the password, and may use sudo. Default: the image''s default user.'
                           x-kubernetes-validations:
                             - rule: self.matches('^[a-z_][a-z0-9_-]*$')
                               message: not a user name; use lower-case letters, digits, underscores and hyphens
@@ -597,19 +644,19 @@ spec:
                           type: array
                           maxItems: 16
                           x-kubernetes-list-type: atomic
-                          description: "Public SSH keys of the user. Default: none."
+                          description: 'Public SSH keys of the user. Default: none.'
                           items:
                             type: string
                             maxLength: 4096
                             description: One public key, as a line of authorized_keys.
                             x-kubernetes-validations:
-                              - rule: "!self.contains('PRIVATE KEY')"
+                              - rule: '!self.contains(''PRIVATE KEY'')'
                                 message: this is a private key; give the public one, from the file that ends in .pub
                         nameservers:
                           type: array
                           maxItems: 4
                           x-kubernetes-list-type: atomic
-                          description: "DNS servers for interfaces with a static address. Default: none."
+                          description: 'DNS servers for interfaces with a static address. Default: none.'
                           items:
                             type: string
                             maxLength: 45
@@ -620,9 +667,10 @@ spec:
                         password:
                           title: GuestSecretKey
                           type: object
-                          required: [key, secretName]
-                          description: >-
-                            The user's password for the console, as plain text or as a crypt hash. Default: none.
+                          required:
+                            - key
+                            - secretName
+                          description: 'The user''s password for the console, as plain text or as a crypt hash. Default: none.'
                           properties:
                             secretName:
                               type: string
@@ -640,9 +688,9 @@ spec:
                         userData:
                           title: GuestUserData
                           type: object
-                          required: [key]
-                          description: >-
-                            User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+                          required:
+                            - key
+                          description: 'User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.'
                           x-kubernetes-validations:
                             - rule: has(self.secretName) != has(self.configMapName)
                               message: give exactly one of secretName and configMapName
@@ -671,9 +719,9 @@ spec:
                         networkData:
                           title: GuestNetworkData
                           type: object
-                          required: [key]
-                          description: >-
-                            Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+                          required:
+                            - key
+                          description: 'Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.'
                           x-kubernetes-validations:
                             - rule: has(self.secretName) != has(self.configMapName)
                               message: give exactly one of secretName and configMapName
@@ -705,27 +753,32 @@ spec:
                       minimum: 1
                       maximum: 60
                       description: >-
-                        How long the guest agent may take to freeze the file systems for a snapshot. Windows and databases need more than the default, 1.
+                        How long the guest agent may take to freeze the file systems for a snapshot. Windows and databases need more than the default,
+                        1.
                     agent:
                       type: string
-                      enum: [Enabled, Disabled]
+                      enum:
+                        - Enabled
+                        - Disabled
                       default: Disabled
                       description: >-
-                        Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its addresses are shown. Default Disabled.
-                        The machine gets the channel to its agent at its next start.
+                        Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its addresses
+                        are shown. Default Disabled. The machine gets the channel to its agent at its next start.
                     xml:
                       type: string
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Definition of a libvirt domain, a template in which the volumes are filled in. Driver Libvirt only. Default: one is made from the other fields.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Definition of a libvirt domain, a
+                        template in which the volumes are filled in. Driver Libvirt only. Default: one is made from the other fields.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
                 container:
                   title: GuestContainer
                   type: object
-                  required: [config]
+                  required:
+                    - config
                   description: A system container (LXC). Not run by this version.
                   properties:
                     config:
@@ -733,14 +786,16 @@ spec:
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Configuration of the LXC container, a template in which name, volumes, cpu and memory are filled in.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Configuration of the LXC container, a
+                        template in which name, volumes, cpu and memory are filled in.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
                 service:
                   title: GuestService
                   type: object
-                  required: [unit]
+                  required:
+                    - unit
                   description: A systemd unit of the host, which must exist on every node where the guest may run.
                   properties:
                     unit:
@@ -751,20 +806,30 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9:_.@-]*[.]service$')
                           message: not a service of systemd; write its whole name, such as nginx.service
-                        - rule: "!self.matches('@[.]service$')"
+                        - rule: '!self.matches(''@[.]service$'')'
                           message: a template unit cannot run; name an instance, such as web@1.service
                         - rule: >-
                             !self.lowerAscii().matches('^(corosync|quorate|systemd-|kubelet|containerd|crio|docker|libvirtd|virt[a-z]*d[.]|lxc|dbus|ssh|k3s|rke2|etcd|zfs-|networkmanager|chrony|user@|user-runtime-dir@|kube-|k0s|pacemaker|sbd[.]|openvswitch|ovs-|ovsdb-|([a-z]+-)?getty@|ifup@|lvm2-|dm-event|mdadm|mdmonitor|udev|modprobe@|initrd-|dracut-)')
-                            && !self.lowerAscii().matches('^(networking|multipathd|iscsid|open-iscsi|ntp|ntpd|ntpsec|watchdog|debug-shell|emergency|rescue|reboot|poweroff|halt|kexec|wpa_supplicant|dhcpcd|netplan|nftables|iptables|firewalld|ufw|netfilter-persistent)[.]service$')
+                            &&
+                            !self.lowerAscii().matches('^(networking|multipathd|iscsid|open-iscsi|ntp|ntpd|ntpsec|watchdog|debug-shell|emergency|rescue|reboot|poweroff|halt|kexec|wpa_supplicant|dhcpcd|netplan|nftables|iptables|firewalld|ufw|netfilter-persistent)[.]service$')
                           reason: FieldValueForbidden
-                          messageExpression: >-
-                            '"' + self + '" is part of the host itself, which must not move between nodes; use a unit of your own'
+                          messageExpression: '''"'' + self + ''" is part of the host itself, which must not move between nodes; use a unit of your own'''
                           message: a unit that is part of the host itself must not move between nodes; use a unit of your own
                         - rule: self == oldSelf
                           reason: FieldValueForbidden
                           messageExpression: >-
-                            'the unit of a guest cannot change, because "' + oldSelf + '" could run on unnoticed; make another Guest for "' + self + '"'
+                            'the unit of a guest cannot change, because "' + oldSelf + '" could run on unnoticed; make another Guest for "' + self +
+                            '"'
                           message: the unit of a guest cannot change, because the old one could run on unnoticed; make another Guest
+                nodeName:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  description: Deprecated; write initialNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'nodeName is a former name; write initialNodeName, or run: kubectl quorate upgrade -f FILE'
             status:
               title: GuestStatus
               type: object
@@ -778,8 +843,8 @@ spec:
                   type: string
                   maxLength: 63
                   description: >-
-                    The node that owns the guest: only its agent starts it. Written by the controllers, when they place the guest and when they move it.
-                    Absent while it has no node; the condition Ready says why.
+                    The node that owns the guest: only its agent starts it. Written by the controllers, when they place the guest and when they move
+                    it. Absent while it has no node; the condition Ready says why.
                 migrationUid:
                   type: string
                   maxLength: 64
@@ -791,19 +856,27 @@ spec:
                   format: int32
                   minimum: 1
                   maximum: 999999999
-                  description: >-
-                    Number of the guest, unique in the cluster; volumes and snapshots are named after it. Given once by the controllers.
+                  description: Number of the guest, unique in the cluster; volumes and snapshots are named after it. Given once by the controllers.
                 kind:
                   type: string
-                  enum: [Machine, Container, Service]
+                  enum:
+                    - Machine
+                    - Container
+                    - Service
                   description: What kind of guest it is.
                 state:
                   title: GuestState
                   type: string
-                  enum: [Running, Stopped, Starting, Stopping, Unknown, Failed]
+                  enum:
+                    - Running
+                    - Stopped
+                    - Starting
+                    - Stopping
+                    - Unknown
+                    - Failed
                   description: >-
-                    What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and since when nobody
-                    has confirmed it. Failed: it ended by itself or could not start.
+                    What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and since when
+                    nobody has confirmed it. Failed: it ended by itself or could not start.
                 lastNodeName:
                   type: string
                   maxLength: 63
@@ -817,8 +890,8 @@ spec:
                   maxItems: 16
                   x-kubernetes-list-type: atomic
                   description: >-
-                    Uids of Guest objects that were this guest before its objects were deleted or restored. Disks that name one of them
-                    are its own. Written by the controllers, by consent.
+                    Uids of Guest objects that were this guest before its objects were deleted or restored. Disks that name one of them are its own.
+                    Written by the controllers, by consent.
                   items:
                     type: string
                     maxLength: 64
@@ -839,15 +912,17 @@ spec:
                   type: array
                   maxItems: 35
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
+                  x-kubernetes-list-map-keys:
+                    - name
                   description: >-
-                    The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is missing, that is shown, and no empty one is made. Volumes of the spec
-                    that are not here are new: they get their disks at the next start. One that was taken out of the spec stays here, because its disk
-                    stays: it can be added again only as it was.
+                    The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is missing, that
+                    is shown, and no empty one is made. Volumes of the spec that are not here are new: they get their disks at the next start. One
+                    that was taken out of the spec stays here, because its disk stays: it can be added again only as it was.
                   items:
                     title: GuestVolumeStatus
                     type: object
-                    required: [name]
+                    required:
+                      - name
                     description: One volume.
                     properties:
                       name:
@@ -865,8 +940,28 @@ spec:
                       lastNodeName:
                         type: string
                         maxLength: 63
-                        description: >-
-                          The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
+                        description: The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
+                      sizeBytes:
+                        type: integer
+                        description: 'Deprecated; remove it: it is not reported.'
+                        x-kubernetes-validations:
+                          - rule: oldSelf.hasValue()
+                            optionalOldSelf: true
+                            message: 'sizeBytes is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
+                      guid:
+                        type: string
+                        description: 'Deprecated; remove it: it is not reported.'
+                        x-kubernetes-validations:
+                          - rule: oldSelf.hasValue()
+                            optionalOldSelf: true
+                            message: 'guid is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
+                      dataset:
+                        type: string
+                        description: 'Deprecated; remove it: it is not reported.'
+                        x-kubernetes-validations:
+                          - rule: oldSelf.hasValue()
+                            optionalOldSelf: true
+                            message: 'dataset is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
                 addresses:
                   type: array
                   maxItems: 32
@@ -880,10 +975,14 @@ spec:
                   title: GuestHardware
                   type: object
                   x-kubernetes-map-type: atomic
-                  required: [revision, machineType, cpuModel, devices]
+                  required:
+                    - revision
+                    - machineType
+                    - cpuModel
+                    - devices
                   description: >-
-                    The virtual hardware of a machine. It is chosen at the first start, and stays the same on every node. Each host keeps a copy, from which it
-                    returns if this status is lost.
+                    The virtual hardware of a machine. It is chosen at the first start, and stays the same on every node. Each host keeps a copy, from
+                    which it returns if this status is lost.
                   properties:
                     revision:
                       type: integer
@@ -917,7 +1016,10 @@ spec:
                       items:
                         title: GuestDevice
                         type: object
-                        required: [name, bus, slot]
+                        required:
+                          - name
+                          - bus
+                          - slot
                         description: One device.
                         properties:
                           name:
@@ -927,7 +1029,12 @@ spec:
                           bus:
                             title: GuestDeviceBus
                             type: string
-                            enum: [PCI, PCIBridge, SCSI, SATA, CD]
+                            enum:
+                              - PCI
+                              - PCIBridge
+                              - SCSI
+                              - SATA
+                              - CD
                             description: The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
                           slot:
                             type: integer
@@ -937,15 +1044,21 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change
-                    waits for the next start), VmidUnique (False while another
-                    Guest has its vmid too; of those only the oldest is started).
+                    What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are there),
+                    RestartRequired (a change waits for the next start), VmidUnique (False while another Guest has its vmid too; of those only the
+                    oldest is started).
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -955,7 +1068,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -975,3 +1091,27 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                usage:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  description: 'Deprecated; remove it: it is not reported.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'usage is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
+                startedAt:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write startTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'startedAt is a former name; write startTime, or run: kubectl quorate upgrade -f FILE'
+                node:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write lastNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'node is a former name; write lastNodeName, or run: kubectl quorate upgrade -f FILE'

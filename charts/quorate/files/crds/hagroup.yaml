@@ -11,8 +11,11 @@ spec:
     listKind: HAGroupList
     plural: hagroups
     singular: hagroup
-    shortNames: [qhag]
-    categories: [quorate]
+    shortNames:
+      - qhag
+      - hag
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -51,7 +54,8 @@ spec:
           description: >-
             Nodes that guests prefer, in classes of priority. An HAResource uses it by spec.groupName. A guest runs on the nodes of the highest
             priority that are online, spread equally among them.
-          required: [spec]
+          required:
+            - spec
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63
               fieldPath: .metadata.name
@@ -81,12 +85,14 @@ spec:
                   minItems: 1
                   maxItems: 64
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
-                  description: "The nodes of the group by name. Default: none by name."
+                  x-kubernetes-list-map-keys:
+                    - name
+                  description: 'The nodes of the group by name. Default: none by name.'
                   items:
                     title: NodePriority
                     type: object
-                    required: [name]
+                    required:
+                      - name
                     description: A node and its priority.
                     properties:
                       name:
@@ -110,8 +116,8 @@ spec:
                   maxItems: 16
                   x-kubernetes-list-type: atomic
                   description: >-
-                    The nodes of the group by the labels of their ClusterNodes, each selection with its priority. A node in several selections has the highest of their
-                    priorities, and one that nodes names has the priority given there. Default: none by label.
+                    The nodes of the group by the labels of their ClusterNodes, each selection with its priority. A node in several selections has the
+                    highest of their priorities, and one that nodes names has the priority given there. Default: none by label.
                   items:
                     title: NodeSelection
                     type: object
@@ -126,10 +132,12 @@ spec:
                       matchLabels:
                         type: object
                         maxProperties: 16
-                        description: "Labels that it must have, each with its value, for example {tier: web}. Default: none."
+                        description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
                         x-kubernetes-validations:
                           - rule: self.all(key, key.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$'))
-                            message: one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or topology.kubernetes.io/zone
+                            message: >-
+                              one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or
+                              topology.kubernetes.io/zone
                         additionalProperties:
                           type: string
                           maxLength: 63
@@ -141,17 +149,19 @@ spec:
                         type: array
                         maxItems: 16
                         x-kubernetes-list-type: atomic
-                        description: "More that must all be true of its labels. Default: nothing more."
+                        description: 'More that must all be true of its labels. Default: nothing more.'
                         items:
                           title: LabelRequirement
                           type: object
-                          required: [key, operator]
+                          required:
+                            - key
+                            - operator
                           description: One condition on a label.
                           x-kubernetes-validations:
-                            - rule: "!(self.operator in ['In', 'NotIn']) || (has(self.values) && self.values.size() > 0)"
+                            - rule: '!(self.operator in [''In'', ''NotIn'']) || (has(self.values) && self.values.size() > 0)'
                               fieldPath: .values
                               message: In and NotIn compare the label with values; write at least one, or use Exists or DoesNotExist
-                            - rule: "self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0"
+                            - rule: self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0
                               fieldPath: .values
                               message: Exists and DoesNotExist do not look at values; leave them out, or use In or NotIn
                           properties:
@@ -162,19 +172,25 @@ spec:
                               description: Name of the label.
                               x-kubernetes-validations:
                                 - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                                  message: not the name of a label; write it as kubectl get --show-labels shows it, such as tier or topology.kubernetes.io/zone
+                                  message: >-
+                                    not the name of a label; write it as kubectl get --show-labels shows it, such as tier or
+                                    topology.kubernetes.io/zone
                             operator:
                               title: LabelOperator
                               type: string
-                              enum: [In, NotIn, Exists, DoesNotExist]
+                              enum:
+                                - In
+                                - NotIn
+                                - Exists
+                                - DoesNotExist
                               description: >-
-                                In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                its value. DoesNotExist: there is none.
+                                In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
+                                label, whatever its value. DoesNotExist: there is none.
                             values:
                               type: array
                               maxItems: 64
                               x-kubernetes-list-type: atomic
-                              description: "The values. Default: none."
+                              description: 'The values. Default: none.'
                               items:
                                 type: string
                                 maxLength: 63
@@ -185,16 +201,30 @@ spec:
                 enforcement:
                   title: Enforcement
                   type: string
-                  enum: [Preferred, Required]
+                  enum:
+                    - Preferred
+                    - Required
                   default: Preferred
                   description: >-
-                    Whether the guests may run on these nodes only. Preferred: when none of them is online, they run on any other. Required: they then wait. Default Preferred.
+                    Whether the guests may run on these nodes only. Preferred: when none of them is online, they run on any other. Required: they then
+                    wait. Default Preferred.
                 failback:
                   title: Failback
-                  type: string
-                  enum: [Automatic, Never]
+                  enum:
+                    - Automatic
+                    - Never
                   default: Automatic
                   description: Whether guests go back to a better node when one comes back. Default Automatic.
+                  x-kubernetes-preserve-unknown-fields: true
+                restricted:
+                  type: boolean
+                  description: 'Deprecated; write enforcement: Required for true, and enforcement: Preferred for false.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: >-
+                        restricted is a former name; write enforcement: Required for true, and enforcement: Preferred for false, or run: kubectl
+                        quorate upgrade -f FILE
             status:
               title: HAGroupStatus
               type: object
@@ -212,13 +242,18 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
-                  description: >-
-                    What is true at the moment, each with a reason and a message: Ready (all of its nodes exist).
+                  x-kubernetes-list-map-keys:
+                    - type
+                  description: 'What is true at the moment, each with a reason and a message: Ready (all of its nodes exist).'
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -228,7 +263,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -248,3 +286,11 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                resources:
+                  type: integer
+                  format: int32
+                  description: Deprecated; write guests.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'resources is a former name; write guests, or run: kubectl quorate upgrade -f FILE'

@@ -11,8 +11,11 @@ spec:
     listKind: HAResourceList
     plural: haresources
     singular: haresource
-    shortNames: [qhr]
-    categories: [quorate]
+    shortNames:
+      - qhr
+      - har
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -64,8 +67,8 @@ spec:
           title: HAResource
           type: object
           description: >-
-            Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node dies. Deleting it
-            takes the guest out of HA and does not touch it. For many guests, use an HAPolicy.
+            Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node dies. Deleting it takes
+            the guest out of HA and does not touch it. For many guests, use an HAPolicy.
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$') && self.metadata.name.size() <= 40
               fieldPath: .metadata.name
@@ -91,16 +94,20 @@ spec:
                 state:
                   title: RequestedState
                   type: string
-                  enum: [Started, Stopped, Disabled, Ignored]
+                  enum:
+                    - Started
+                    - Stopped
+                    - Disabled
+                    - Ignored
                   default: Started
                   description: >-
-                    Started: keep it running, somewhere. Stopped: keep it stopped, and move it off dead nodes. Disabled: stop it and leave it; also the way
-                    out of the state Error. Ignored: as if it were not under HA. Default Started.
+                    Started: keep it running, somewhere. Stopped: keep it stopped, and move it off dead nodes. Disabled: stop it and leave it; also
+                    the way out of the state Error. Ignored: as if it were not under HA. Default Started.
                 groupName:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  description: "Name of an HAGroup that says which nodes it prefers. Default: none, all nodes are equal."
+                  description: 'Name of an HAGroup that says which nodes it prefers. Default: none, all nodes are equal.'
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                       message: not the name of an HAGroup; write it as kubectl get hagroups shows it, such as fast-nodes
@@ -127,23 +134,25 @@ spec:
                   maximum: 1000
                   default: 0
                   description: >-
-                    Who comes first when guests wait for each other: when a lost host's guests get new nodes, and when a host has more guests to start,
-                    stop or move than it does at once (ha.maxWorkers of the Cluster). The higher, the earlier; equal ones by name. Default 0.
+                    Who comes first when guests wait for each other: when a lost host's guests get new nodes, and when a host has more guests to
+                    start, stop or move than it does at once (ha.maxWorkers of the Cluster). The higher, the earlier; equal ones by name. Default 0.
                 maxDataAgeSeconds:
                   type: integer
                   format: int64
                   minimum: 1
                   maximum: 31536000
                   description: >-
-                    For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all copies are older, it
-                    waits for its node, or for your consent (kubectl quorate consent). Choose more than the time between two runs of its ReplicationJob.
-                    Default: none, it goes on from the newest copy, whatever its age.
+                    For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all copies are
+                    older, it waits for its node, or for your consent (kubectl quorate consent). Choose more than the time between two runs of its
+                    ReplicationJob. Default: none, it goes on from the newest copy, whatever its age.
                 failback:
                   title: Failback
-                  type: string
-                  enum: [Automatic, Never]
+                  enum:
+                    - Automatic
+                    - Never
                   default: Automatic
                   description: Whether guests go back to a better node when one comes back. Default Automatic.
+                  x-kubernetes-preserve-unknown-fields: true
                 stopTimeoutSeconds:
                   type: integer
                   format: int32
@@ -151,6 +160,35 @@ spec:
                   maximum: 3600
                   default: 60
                   description: Seconds it has to shut down when it is stopped, after which it is switched off. 0 switches it off at once. Default 60.
+                maxRelocate:
+                  type: integer
+                  format: int32
+                  minimum: 0
+                  maximum: 100
+                  description: Deprecated; write maxRelocations.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'maxRelocate is a former name; write maxRelocations, or run: kubectl quorate upgrade -f FILE'
+                maxRestart:
+                  type: integer
+                  format: int32
+                  minimum: 0
+                  maximum: 100
+                  description: Deprecated; write maxRestarts.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'maxRestart is a former name; write maxRestarts, or run: kubectl quorate upgrade -f FILE'
+                group:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  description: Deprecated; write groupName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'group is a former name; write groupName, or run: kubectl quorate upgrade -f FILE'
             status:
               title: HAResourceStatus
               type: object
@@ -164,24 +202,22 @@ spec:
                   title: HAState
                   type: string
                   enum:
-                    [
-                      Queued,
-                      RequestStart,
-                      RequestStartBalance,
-                      Starting,
-                      Started,
-                      RequestStop,
-                      Stopping,
-                      Stopped,
-                      Fence,
-                      Recovery,
-                      Freeze,
-                      Migrate,
-                      Relocate,
-                      Error,
-                      Ignored,
-                      Disabled,
-                    ]
+                    - Queued
+                    - RequestStart
+                    - RequestStartBalance
+                    - Starting
+                    - Started
+                    - RequestStop
+                    - Stopping
+                    - Stopped
+                    - Fence
+                    - Recovery
+                    - Freeze
+                    - Migrate
+                    - Relocate
+                    - Error
+                    - Ignored
+                    - Disabled
                   description: >-
                     Queued: not looked at yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being chosen. Starting,
                     Stopping: under way. Started, Stopped: done and kept so. RequestStop: to be stopped. Fence: its node is lost, and HA waits for the
@@ -215,7 +251,9 @@ spec:
                 command:
                   title: HACommand
                   type: object
-                  required: [uid, action]
+                  required:
+                    - uid
+                    - action
                   description: The command for the agent of its node. It is carried out once.
                   properties:
                     uid:
@@ -225,8 +263,15 @@ spec:
                     action:
                       title: HAAction
                       type: string
-                      enum: [None, Start, Stop, Migrate, Relocate, Freeze, Error]
-                      description: "What to do. None and Freeze: leave it. Error: leave it, it was given up."
+                      enum:
+                        - None
+                        - Start
+                        - Stop
+                        - Migrate
+                        - Relocate
+                        - Freeze
+                        - Error
+                      description: 'What to do. None and Freeze: leave it. Error: leave it, it was given up.'
                     targetNodeName:
                       type: string
                       maxLength: 63
@@ -239,11 +284,21 @@ spec:
                     migrationUid:
                       type: string
                       maxLength: 63
-                      description: "The metadata.uid of the Migration that it carries out. Absent: HA decided it itself."
+                      description: 'The metadata.uid of the Migration that it carries out. Absent: HA decided it itself.'
+                    target:
+                      type: string
+                      maxLength: 63
+                      description: Deprecated; write targetNodeName.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'target is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
                 result:
                   title: HAResult
                   type: object
-                  required: [uid, outcome]
+                  required:
+                    - uid
+                    - outcome
                   description: The result of the last command. Written by the agent.
                   properties:
                     uid:
@@ -260,10 +315,16 @@ spec:
                     outcome:
                       title: HAOutcome
                       type: string
-                      enum: [Ok, Failed, WrongNode, TryAgain, Locked, AlreadyRunning]
+                      enum:
+                        - Ok
+                        - Failed
+                        - WrongNode
+                        - TryAgain
+                        - Locked
+                        - AlreadyRunning
                       description: >-
-                        Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now. Locked: something
-                        else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one, so it stays here.
+                        Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now. Locked:
+                        something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one, so it stays here.
                     message:
                       type: string
                       maxLength: 1024
@@ -280,6 +341,14 @@ spec:
                       type: string
                       format: date-time
                       description: When it was done.
+                    finishedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write completionTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'finishedAt is a former name; write completionTime, or run: kubectl quorate upgrade -f FILE'
                 attempts:
                   title: HAAttempts
                   type: object
@@ -297,11 +366,24 @@ spec:
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: atomic
-                      description: "Nodes on which it did not start, in order."
+                      description: Nodes on which it did not start, in order.
                       items:
                         type: string
                         maxLength: 63
                         description: Name of a node.
+                    triedNodes:
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: atomic
+                      description: Deprecated; write triedNodeNames.
+                      items:
+                        type: string
+                        maxLength: 63
+                        description: Name of a node.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'triedNodes is a former name; write triedNodeNames, or run: kubectl quorate upgrade -f FILE'
                 lastFailover:
                   title: Failover
                   type: object
@@ -335,17 +417,65 @@ spec:
                       type: integer
                       format: int64
                       description: How old the replica was that it was started from, in seconds; 0 on shared storage.
+                    startedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write startTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'startedAt is a former name; write startTime, or run: kubectl quorate upgrade -f FILE'
+                    fencedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write fenceTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'fencedAt is a former name; write fenceTime, or run: kubectl quorate upgrade -f FILE'
+                    cutAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write cutTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'cutAt is a former name; write cutTime, or run: kubectl quorate upgrade -f FILE'
+                    to:
+                      type: string
+                      maxLength: 63
+                      description: Deprecated; write targetNodeName.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'to is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
+                    from:
+                      type: string
+                      maxLength: 63
+                      description: Deprecated; write sourceNodeName.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'from is a former name; write sourceNodeName, or run: kubectl quorate upgrade -f FILE'
                 conditions:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (it is as asked for), Error (it was given up; the message says the way out), Fresh (if its node is lost, another one can go on with it, from data that is new enough; absent for a guest without local disks).
+                    What is true at the moment, each with a reason and a message: Ready (it is as asked for), Error (it was given up; the message says
+                    the way out), Fresh (if its node is lost, another one can go on with it, from data that is new enough; absent for a guest without
+                    local disks).
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -355,7 +485,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -375,3 +508,35 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                since:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write lastTransitionTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'since is a former name; write lastTransitionTime, or run: kubectl quorate upgrade -f FILE'
+                home:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write homeNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'home is a former name; write homeNodeName, or run: kubectl quorate upgrade -f FILE'
+                target:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write targetNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'target is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
+                node:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write nodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'node is a former name; write nodeName, or run: kubectl quorate upgrade -f FILE'

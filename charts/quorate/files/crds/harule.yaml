@@ -11,8 +11,10 @@ spec:
     listKind: HARuleList
     plural: harules
     singular: harule
-    shortNames: [qhrule]
-    categories: [quorate]
+    shortNames:
+      - qhrule
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -49,9 +51,10 @@ spec:
           title: HARule
           type: object
           description: >-
-            A rule about where guests under HA run: on which nodes, together, apart, or spread. A rule that cannot hold with the others is not in force and
-            says why in its condition Ready.
-          required: [spec]
+            A rule about where guests under HA run: on which nodes, together, apart, or spread. A rule that cannot hold with the others is not in
+            force and says why in its condition Ready.
+          required:
+            - spec
           x-kubernetes-validations:
             - rule: self.metadata.name.size() <= 63
               fieldPath: .metadata.name
@@ -75,10 +78,10 @@ spec:
               x-kubernetes-validations:
                 - rule: has(self.nodeAffinity) || has(self.guestAffinity) || has(self.spread)
                   message: nothing says what the rule is; give nodeAffinity, guestAffinity or spread
-                - rule: "[has(self.nodeAffinity), has(self.guestAffinity), has(self.spread)].filter(given, given).size() <= 1"
+                - rule: '[has(self.nodeAffinity), has(self.guestAffinity), has(self.spread)].filter(given, given).size() <= 1'
                   messageExpression: >-
-                    'a rule says one thing, but ' + (has(self.nodeAffinity) ? 'nodeAffinity' : 'guestAffinity') + ' and ' +
-                    (has(self.spread) ? 'spread' : 'guestAffinity') + ' are given; make an HARule of each'
+                    'a rule says one thing, but ' + (has(self.nodeAffinity) ? 'nodeAffinity' : 'guestAffinity') + ' and ' + (has(self.spread) ?
+                    'spread' : 'guestAffinity') + ' are given; make an HARule of each'
                   message: a rule says one thing; make an HARule of each of nodeAffinity, guestAffinity and spread
               properties:
                 enabled:
@@ -100,7 +103,7 @@ spec:
                       minItems: 1
                       maxItems: 256
                       x-kubernetes-list-type: set
-                      description: "Names of HAResources. A guest can be in one rule of this kind only. Default: none by name."
+                      description: 'Names of HAResources. A guest can be in one rule of this kind only. Default: none by name.'
                       items:
                         type: string
                         minLength: 1
@@ -112,15 +115,17 @@ spec:
                     guestSelector:
                       title: LabelSelector
                       type: object
-                      description: "Guests under HA by the labels of their Guest objects. Default: none by label."
+                      description: 'Guests under HA by the labels of their Guest objects. Default: none by label.'
                       properties:
                         matchLabels:
                           type: object
                           maxProperties: 16
-                          description: "Labels that it must have, each with its value, for example {tier: web}. Default: none."
+                          description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
                           x-kubernetes-validations:
                             - rule: self.all(key, key.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$'))
-                              message: one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or topology.kubernetes.io/zone
+                              message: >-
+                                one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or
+                                topology.kubernetes.io/zone
                           additionalProperties:
                             type: string
                             maxLength: 63
@@ -132,17 +137,19 @@ spec:
                           type: array
                           maxItems: 16
                           x-kubernetes-list-type: atomic
-                          description: "More that must all be true of its labels. Default: nothing more."
+                          description: 'More that must all be true of its labels. Default: nothing more.'
                           items:
                             title: LabelRequirement
                             type: object
-                            required: [key, operator]
+                            required:
+                              - key
+                              - operator
                             description: One condition on a label.
                             x-kubernetes-validations:
-                              - rule: "!(self.operator in ['In', 'NotIn']) || (has(self.values) && self.values.size() > 0)"
+                              - rule: '!(self.operator in [''In'', ''NotIn'']) || (has(self.values) && self.values.size() > 0)'
                                 fieldPath: .values
                                 message: In and NotIn compare the label with values; write at least one, or use Exists or DoesNotExist
-                              - rule: "self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0"
+                              - rule: self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0
                                 fieldPath: .values
                                 message: Exists and DoesNotExist do not look at values; leave them out, or use In or NotIn
                             properties:
@@ -153,19 +160,25 @@ spec:
                                 description: Name of the label.
                                 x-kubernetes-validations:
                                   - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                                    message: not the name of a label; write it as kubectl get --show-labels shows it, such as tier or topology.kubernetes.io/zone
+                                    message: >-
+                                      not the name of a label; write it as kubectl get --show-labels shows it, such as tier or
+                                      topology.kubernetes.io/zone
                               operator:
                                 title: LabelOperator
                                 type: string
-                                enum: [In, NotIn, Exists, DoesNotExist]
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
                                 description: >-
-                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                  its value. DoesNotExist: there is none.
+                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
+                                  label, whatever its value. DoesNotExist: there is none.
                               values:
                                 type: array
                                 maxItems: 64
                                 x-kubernetes-list-type: atomic
-                                description: "The values. Default: none."
+                                description: 'The values. Default: none.'
                                 items:
                                   type: string
                                   maxLength: 63
@@ -178,12 +191,14 @@ spec:
                       minItems: 1
                       maxItems: 64
                       x-kubernetes-list-type: map
-                      x-kubernetes-list-map-keys: [name]
-                      description: "The nodes by name. Default: none by name."
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'The nodes by name. Default: none by name.'
                       items:
                         title: NodePriority
                         type: object
-                        required: [name]
+                        required:
+                          - name
                         description: A node and its priority.
                         properties:
                           name:
@@ -207,8 +222,8 @@ spec:
                       maxItems: 16
                       x-kubernetes-list-type: atomic
                       description: >-
-                        The nodes by the labels of their ClusterNodes, each selection with its priority. A node in several selections has the highest of their
-                        priorities, and one that nodes names has the priority given there. Default: none by label.
+                        The nodes by the labels of their ClusterNodes, each selection with its priority. A node in several selections has the highest
+                        of their priorities, and one that nodes names has the priority given there. Default: none by label.
                       items:
                         title: NodeSelection
                         type: object
@@ -223,10 +238,12 @@ spec:
                           matchLabels:
                             type: object
                             maxProperties: 16
-                            description: "Labels that it must have, each with its value, for example {tier: web}. Default: none."
+                            description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
                             x-kubernetes-validations:
                               - rule: self.all(key, key.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$'))
-                                message: one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or topology.kubernetes.io/zone
+                                message: >-
+                                  one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or
+                                  topology.kubernetes.io/zone
                             additionalProperties:
                               type: string
                               maxLength: 63
@@ -238,17 +255,19 @@ spec:
                             type: array
                             maxItems: 16
                             x-kubernetes-list-type: atomic
-                            description: "More that must all be true of its labels. Default: nothing more."
+                            description: 'More that must all be true of its labels. Default: nothing more.'
                             items:
                               title: LabelRequirement
                               type: object
-                              required: [key, operator]
+                              required:
+                                - key
+                                - operator
                               description: One condition on a label.
                               x-kubernetes-validations:
-                                - rule: "!(self.operator in ['In', 'NotIn']) || (has(self.values) && self.values.size() > 0)"
+                                - rule: '!(self.operator in [''In'', ''NotIn'']) || (has(self.values) && self.values.size() > 0)'
                                   fieldPath: .values
                                   message: In and NotIn compare the label with values; write at least one, or use Exists or DoesNotExist
-                                - rule: "self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0"
+                                - rule: self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0
                                   fieldPath: .values
                                   message: Exists and DoesNotExist do not look at values; leave them out, or use In or NotIn
                               properties:
@@ -259,19 +278,25 @@ spec:
                                   description: Name of the label.
                                   x-kubernetes-validations:
                                     - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                                      message: not the name of a label; write it as kubectl get --show-labels shows it, such as tier or topology.kubernetes.io/zone
+                                      message: >-
+                                        not the name of a label; write it as kubectl get --show-labels shows it, such as tier or
+                                        topology.kubernetes.io/zone
                                 operator:
                                   title: LabelOperator
                                   type: string
-                                  enum: [In, NotIn, Exists, DoesNotExist]
+                                  enum:
+                                    - In
+                                    - NotIn
+                                    - Exists
+                                    - DoesNotExist
                                   description: >-
-                                    In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                    its value. DoesNotExist: there is none.
+                                    In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such
+                                    a label, whatever its value. DoesNotExist: there is none.
                                 values:
                                   type: array
                                   maxItems: 64
                                   x-kubernetes-list-type: atomic
-                                  description: "The values. Default: none."
+                                  description: 'The values. Default: none.'
                                   items:
                                     type: string
                                     maxLength: 63
@@ -282,19 +307,47 @@ spec:
                     enforcement:
                       title: Enforcement
                       type: string
-                      enum: [Preferred, Required]
+                      enum:
+                        - Preferred
+                        - Required
                       default: Preferred
                       description: >-
-                        Whether the guests may run on these nodes only. Preferred: when none of them is online, they run on any other. Required: they then wait. Default Preferred.
+                        Whether the guests may run on these nodes only. Preferred: when none of them is online, they run on any other. Required: they
+                        then wait. Default Preferred.
+                    strict:
+                      type: boolean
+                      description: 'Deprecated; write enforcement: Required for true, and enforcement: Preferred for false.'
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: >-
+                            strict is a former name; write enforcement: Required for true, and enforcement: Preferred for false, or run: kubectl
+                            quorate upgrade -f FILE
+                    resources:
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      x-kubernetes-list-type: set
+                      description: Deprecated; write guestNames.
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 40
+                        description: Name of an HAResource.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'resources is a former name; write guestNames, or run: kubectl quorate upgrade -f FILE'
                 guestAffinity:
                   title: GuestAffinity
                   type: object
-                  required: [affinity]
+                  required:
+                    - affinity
                   description: These guests run on the same node, or on different ones. Always strict.
                   x-kubernetes-validations:
                     - rule: has(self.guestNames) || has(self.guestSelector)
                       message: nothing says which guests; give guestNames, guestSelector or both
-                    - rule: "!has(self.guestNames) || has(self.guestSelector) || self.guestNames.size() > 1"
+                    - rule: '!has(self.guestNames) || has(self.guestSelector) || self.guestNames.size() > 1'
                       fieldPath: .guestNames
                       message: one guest cannot be together with others or apart from them; name at least two
                   properties:
@@ -303,7 +356,7 @@ spec:
                       minItems: 1
                       maxItems: 256
                       x-kubernetes-list-type: set
-                      description: "Names of HAResources, at least two without guestSelector. Default: none by name."
+                      description: 'Names of HAResources, at least two without guestSelector. Default: none by name.'
                       items:
                         type: string
                         minLength: 1
@@ -315,15 +368,17 @@ spec:
                     guestSelector:
                       title: LabelSelector
                       type: object
-                      description: "Guests under HA by the labels of their Guest objects. Default: none by label."
+                      description: 'Guests under HA by the labels of their Guest objects. Default: none by label.'
                       properties:
                         matchLabels:
                           type: object
                           maxProperties: 16
-                          description: "Labels that it must have, each with its value, for example {tier: web}. Default: none."
+                          description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
                           x-kubernetes-validations:
                             - rule: self.all(key, key.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$'))
-                              message: one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or topology.kubernetes.io/zone
+                              message: >-
+                                one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or
+                                topology.kubernetes.io/zone
                           additionalProperties:
                             type: string
                             maxLength: 63
@@ -335,17 +390,19 @@ spec:
                           type: array
                           maxItems: 16
                           x-kubernetes-list-type: atomic
-                          description: "More that must all be true of its labels. Default: nothing more."
+                          description: 'More that must all be true of its labels. Default: nothing more.'
                           items:
                             title: LabelRequirement
                             type: object
-                            required: [key, operator]
+                            required:
+                              - key
+                              - operator
                             description: One condition on a label.
                             x-kubernetes-validations:
-                              - rule: "!(self.operator in ['In', 'NotIn']) || (has(self.values) && self.values.size() > 0)"
+                              - rule: '!(self.operator in [''In'', ''NotIn'']) || (has(self.values) && self.values.size() > 0)'
                                 fieldPath: .values
                                 message: In and NotIn compare the label with values; write at least one, or use Exists or DoesNotExist
-                              - rule: "self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0"
+                              - rule: self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0
                                 fieldPath: .values
                                 message: Exists and DoesNotExist do not look at values; leave them out, or use In or NotIn
                             properties:
@@ -356,19 +413,25 @@ spec:
                                 description: Name of the label.
                                 x-kubernetes-validations:
                                   - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                                    message: not the name of a label; write it as kubectl get --show-labels shows it, such as tier or topology.kubernetes.io/zone
+                                    message: >-
+                                      not the name of a label; write it as kubectl get --show-labels shows it, such as tier or
+                                      topology.kubernetes.io/zone
                               operator:
                                 title: LabelOperator
                                 type: string
-                                enum: [In, NotIn, Exists, DoesNotExist]
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
                                 description: >-
-                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                  its value. DoesNotExist: there is none.
+                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
+                                  label, whatever its value. DoesNotExist: there is none.
                               values:
                                 type: array
                                 maxItems: 64
                                 x-kubernetes-list-type: atomic
-                                description: "The values. Default: none."
+                                description: 'The values. Default: none.'
                                 items:
                                   type: string
                                   maxLength: 63
@@ -378,10 +441,12 @@ spec:
                                       message: no label has such a value; use letters, digits and inner hyphens, dots and underscores
                     affinity:
                       type: string
-                      enum: [Together, Apart]
+                      enum:
+                        - Together
+                        - Apart
                       description: >-
-                        Together: all on one node; rules that share a guest act as one. Apart: each on another node, so there can be no more of them than
-                        nodes.
+                        Together: all on one node; rules that share a guest act as one. Apart: each on another node, so there can be no more of them
+                        than nodes.
                 spread:
                   title: GuestSpread
                   type: object
@@ -398,7 +463,7 @@ spec:
                       minItems: 1
                       maxItems: 256
                       x-kubernetes-list-type: set
-                      description: "Names of HAResources. Default: none by name."
+                      description: 'Names of HAResources. Default: none by name.'
                       items:
                         type: string
                         minLength: 1
@@ -410,15 +475,17 @@ spec:
                     guestSelector:
                       title: LabelSelector
                       type: object
-                      description: "Guests under HA by the labels of their Guest objects. Default: none by label."
+                      description: 'Guests under HA by the labels of their Guest objects. Default: none by label.'
                       properties:
                         matchLabels:
                           type: object
                           maxProperties: 16
-                          description: "Labels that it must have, each with its value, for example {tier: web}. Default: none."
+                          description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
                           x-kubernetes-validations:
                             - rule: self.all(key, key.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$'))
-                              message: one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or topology.kubernetes.io/zone
+                              message: >-
+                                one of these is not the name of a label; write them as kubectl get --show-labels shows them, such as tier or
+                                topology.kubernetes.io/zone
                           additionalProperties:
                             type: string
                             maxLength: 63
@@ -430,17 +497,19 @@ spec:
                           type: array
                           maxItems: 16
                           x-kubernetes-list-type: atomic
-                          description: "More that must all be true of its labels. Default: nothing more."
+                          description: 'More that must all be true of its labels. Default: nothing more.'
                           items:
                             title: LabelRequirement
                             type: object
-                            required: [key, operator]
+                            required:
+                              - key
+                              - operator
                             description: One condition on a label.
                             x-kubernetes-validations:
-                              - rule: "!(self.operator in ['In', 'NotIn']) || (has(self.values) && self.values.size() > 0)"
+                              - rule: '!(self.operator in [''In'', ''NotIn'']) || (has(self.values) && self.values.size() > 0)'
                                 fieldPath: .values
                                 message: In and NotIn compare the label with values; write at least one, or use Exists or DoesNotExist
-                              - rule: "self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0"
+                              - rule: self.operator in ['In', 'NotIn'] || !has(self.values) || self.values.size() == 0
                                 fieldPath: .values
                                 message: Exists and DoesNotExist do not look at values; leave them out, or use In or NotIn
                             properties:
@@ -451,19 +520,25 @@ spec:
                                 description: Name of the label.
                                 x-kubernetes-validations:
                                   - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
-                                    message: not the name of a label; write it as kubectl get --show-labels shows it, such as tier or topology.kubernetes.io/zone
+                                    message: >-
+                                      not the name of a label; write it as kubectl get --show-labels shows it, such as tier or
+                                      topology.kubernetes.io/zone
                               operator:
                                 title: LabelOperator
                                 type: string
-                                enum: [In, NotIn, Exists, DoesNotExist]
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
                                 description: >-
-                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                  its value. DoesNotExist: there is none.
+                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
+                                  label, whatever its value. DoesNotExist: there is none.
                               values:
                                 type: array
                                 maxItems: 64
                                 x-kubernetes-list-type: atomic
-                                description: "The values. Default: none."
+                                description: 'The values. Default: none.'
                                 items:
                                   type: string
                                   maxLength: 63
@@ -476,8 +551,8 @@ spec:
                       minLength: 1
                       maxLength: 317
                       description: >-
-                        A label of the ClusterNodes, such as rack. Nodes with the same value count as one place, and so do all nodes without the label.
-                        Default: each node is a place of its own.
+                        A label of the ClusterNodes, such as rack. Nodes with the same value count as one place, and so do all nodes without the
+                        label. Default: each node is a place of its own.
                       x-kubernetes-validations:
                         - rule: self.matches('^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$')
                           message: not the name of a label; write it as kubectl get clusternodes --show-labels shows it, such as rack
@@ -488,6 +563,96 @@ spec:
                       maximum: 255
                       default: 1
                       description: How many more of the guests may be in one place than in the emptiest. Default 1.
+                resourceAffinity:
+                  type: object
+                  description: Deprecated; write guestAffinity.
+                  properties:
+                    guestNames:
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      x-kubernetes-list-type: set
+                      description: 'Names of HAResources, at least two without guestSelector. Default: none by name.'
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 40
+                        description: Name of an HAResource.
+                    guestSelector:
+                      type: object
+                      description: 'Guests under HA by the labels of their Guest objects. Default: none by label.'
+                      properties:
+                        matchLabels:
+                          type: object
+                          maxProperties: 16
+                          description: 'Labels that it must have, each with its value, for example {tier: web}. Default: none.'
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                            description: One value.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$')
+                                message: no label has such a value; use letters, digits and inner hyphens, dots and underscores
+                        matchExpressions:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: atomic
+                          description: 'More that must all be true of its labels. Default: nothing more.'
+                          items:
+                            type: object
+                            description: One condition on a label.
+                            properties:
+                              key:
+                                type: string
+                                minLength: 1
+                                maxLength: 317
+                                description: Name of the label.
+                              operator:
+                                type: string
+                                enum:
+                                  - In
+                                  - NotIn
+                                  - Exists
+                                  - DoesNotExist
+                                description: >-
+                                  In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
+                                  label, whatever its value. DoesNotExist: there is none.
+                              values:
+                                type: array
+                                maxItems: 64
+                                x-kubernetes-list-type: atomic
+                                description: 'The values. Default: none.'
+                                items:
+                                  type: string
+                                  maxLength: 63
+                                  description: One value.
+                    affinity:
+                      type: string
+                      enum:
+                        - Together
+                        - Apart
+                      description: >-
+                        Together: all on one node; rules that share a guest act as one. Apart: each on another node, so there can be no more of them
+                        than nodes.
+                    resources:
+                      type: array
+                      minItems: 1
+                      maxItems: 256
+                      x-kubernetes-list-type: set
+                      description: Deprecated; write guestNames.
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 40
+                        description: Name of an HAResource.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'resources is a former name; write guestNames, or run: kubectl quorate upgrade -f FILE'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.?resources.hasValue() || (oldSelf.hasValue())
+                      optionalOldSelf: true
+                      message: 'resourceAffinity is a former name; write guestAffinity, or run: kubectl quorate upgrade -f FILE'
             status:
               title: HARuleStatus
               type: object
@@ -501,13 +666,18 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
-                  description: >-
-                    What is true at the moment, each with a reason and a message: Ready (in force, or why not).
+                  x-kubernetes-list-map-keys:
+                    - type
+                  description: 'What is true at the moment, each with a reason and a message: Ready (in force, or why not).'
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -517,7 +687,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer

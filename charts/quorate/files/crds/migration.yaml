@@ -11,8 +11,11 @@ spec:
     listKind: MigrationList
     plural: migrations
     singular: migration
-    shortNames: [qmig]
-    categories: [quorate]
+    shortNames:
+      - qmig
+      - mig
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -66,7 +69,8 @@ spec:
             Moves a guest under HA to another node, once. It succeeds or fails once, and is removed an hour later. Make a new one for the next move.
             Each guest has one move at a time: further Migrations wait, the oldest first. Delete a Migration to cancel it: the guest stays on its
             node, or is started there again. Once it belongs to the target, it stays there.
-          required: [spec]
+          required:
+            - spec
           properties:
             apiVersion:
               type: string
@@ -79,19 +83,20 @@ spec:
             spec:
               title: MigrationSpec
               type: object
-              required: [guestName, targetNodeName]
+              required:
+                - guestName
+                - targetNodeName
               description: Which guest goes where. Cannot change.
               x-kubernetes-validations:
-                - rule: self == oldSelf
+                - rule: oldSelf.?guest.hasValue() || (oldSelf.?target.hasValue() || (self == oldSelf))
                   reason: FieldValueForbidden
                   message: a migration cannot change after it was created; delete it, and create another with a new name
-                - rule: "!has(self.network) || has(self.type)"
+                - rule: '!has(self.network) || has(self.type)'
                   fieldPath: .type
                   reason: FieldValueRequired
-                  messageExpression: >-
-                    'the network ' + self.network + ' needs a type; give Secure, or Insecure if nobody else can reach it'
+                  messageExpression: '''the network '' + self.network + '' needs a type; give Secure, or Insecure if nobody else can reach it'''
                   message: a network needs a type; give Secure, or Insecure if nobody else can reach it
-                - rule: "!has(self.force) || self.mode != 'Live'"
+                - rule: '!has(self.force) || self.mode != ''Live'''
                   fieldPath: .force
                   reason: FieldValueForbidden
                   message: a forced migration takes the guest from a dead node, where nothing can move live; remove force, or use mode Auto or Relocate
@@ -115,7 +120,10 @@ spec:
                 mode:
                   title: MigrationMode
                   type: string
-                  enum: [Auto, Live, Relocate]
+                  enum:
+                    - Auto
+                    - Live
+                    - Relocate
                   default: Auto
                   description: >-
                     Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate. Default Auto.
@@ -123,7 +131,9 @@ spec:
                 onLiveUnavailable:
                   title: OnLiveUnavailable
                   type: string
-                  enum: [Fail, Relocate]
+                  enum:
+                    - Fail
+                    - Relocate
                   default: Fail
                   description: >-
                     What mode Live does when the guest cannot move while it runs. Fail: nothing; the Migration fails (LiveUnavailable). Relocate: the
@@ -131,31 +141,40 @@ spec:
                 type:
                   title: TransferType
                   type: string
-                  enum: [Secure, Insecure]
-                  description: "Secure: mutual TLS. Insecure: in the clear. Default: that of the job to the target, or Cluster.spec.migration.type. Required with network."
+                  enum:
+                    - Secure
+                    - Insecure
+                  description: >-
+                    Secure: mutual TLS. Insecure: in the clear. Default: that of the job to the target, or Cluster.spec.migration.type. Required with
+                    network.
                 network:
                   type: string
                   maxLength: 49
-                  description: "Network for the data as CIDR; both nodes need an address in it. Default: that of the job to the target, or Cluster.spec.migration.network."
+                  description: >-
+                    Network for the data as CIDR; both nodes need an address in it. Default: that of the job to the target, or
+                    Cluster.spec.migration.network.
                   x-kubernetes-validations:
                     - rule: isCIDR(self)
                       message: not a network; write it as address and prefix length, such as 10.7.0.0/24
-                    - rule: "!isCIDR(self) || cidr(self) == cidr(self).masked()"
+                    - rule: '!isCIDR(self) || cidr(self) == cidr(self).masked()'
                       message: this is the address of a host with its prefix length; write the network, with the bits after the prefix zero
-                    - rule: "!self.matches('/[0-7]$|[.][0-9]+/32$|/128$')"
+                    - rule: '!self.matches(''/[0-7]$|[.][0-9]+/32$|/128$'')'
                       message: no network that hosts can share; write one with a prefix length from 8 to 31, or for IPv6 from 8 to 127
-                    - rule: "self.matches('/[0-7]$|[.][0-9]+/32$|/128$') || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                    - rule: >-
+                        self.matches('/[0-7]$|[.][0-9]+/32$|/128$') ||
+                        !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')
                       message: >-
                         hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that they
                         share, such as 10.6.0.0/24 or fd00:6::/64
                 force:
                   title: MigrationForce
                   type: object
-                  required: [acceptDataAgeSeconds]
+                  required:
+                    - acceptDataAgeSeconds
                   description: >-
                     Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a migration needs its
-                    source. What was written after that replica stays on the old node, as a RecoveryPoint. It also takes a guest that is not
-                    under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence device.
+                    source. What was written after that replica stays on the old node, as a RecoveryPoint. It also takes a guest that is not under HA,
+                    and starts it. That needs "kubectl quorate confirm-off", or the word of a fence device.
                   properties:
                     acceptDataAgeSeconds:
                       type: integer
@@ -170,6 +189,24 @@ spec:
                   maximum: 31536000
                   default: 3600
                   description: Seconds after its end when this object is removed. Default 3600.
+                target:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  description: Deprecated; write targetNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'target is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
+                guest:
+                  type: string
+                  minLength: 1
+                  maxLength: 40
+                  description: Deprecated; write guestName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'guest is a former name; write guestName, or run: kubectl quorate upgrade -f FILE'
             status:
               title: MigrationStatus
               type: object
@@ -182,13 +219,19 @@ spec:
                 state:
                   title: MigrationState
                   type: string
-                  enum: [Pending, Running, Succeeded, Failed]
+                  enum:
+                    - Pending
+                    - Running
+                    - Succeeded
+                    - Failed
                   description: >-
                     Pending: it waits. Running: the guest moves, or starts on the target. Succeeded: it is on the target as its HAResource wants it.
                     Failed: it is not. The condition Succeeded says why.
                 mode:
                   type: string
-                  enum: [Live, Relocate]
+                  enum:
+                    - Live
+                    - Relocate
                   description: How it moves or moved. Always Relocate in this version.
                 sourceNodeName:
                   type: string
@@ -235,14 +278,20 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
-                    One condition, Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and message say why, and
-                    what to do.
+                    One condition, Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and message say
+                    why, and what to do.
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -252,7 +301,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -272,3 +324,41 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                message:
+                  type: string
+                  description: 'Deprecated; remove it: it is not reported.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'message is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
+                reason:
+                  type: string
+                  description: 'Deprecated; remove it: it is not reported.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'reason is a former name; remove it: it is not reported, or run: kubectl quorate upgrade -f FILE'
+                finishedAt:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write completionTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'finishedAt is a former name; write completionTime, or run: kubectl quorate upgrade -f FILE'
+                startedAt:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write startTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'startedAt is a former name; write startTime, or run: kubectl quorate upgrade -f FILE'
+                source:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write sourceNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'source is a former name; write sourceNodeName, or run: kubectl quorate upgrade -f FILE'

@@ -11,8 +11,11 @@ spec:
     listKind: ReplicationJobList
     plural: replicationjobs
     singular: replicationjob
-    shortNames: [qrj]
-    categories: [quorate]
+    shortNames:
+      - qrj
+      - rj
+    categories:
+      - quorate
   versions:
     - name: v1alpha1
       served: true
@@ -91,17 +94,18 @@ spec:
           title: ReplicationJob
           type: object
           description: >-
-            Copies the volumes of a guest to another node on a schedule, so that HA can start it there. Its name is <guest>.<node>, such as
-            web1.n2, so there is one for each guest and target. For many guests, use a ReplicationPolicy.
-          required: [spec]
+            Copies the volumes of a guest to another node on a schedule, so that HA can start it there. Its name is <guest>.<node>, such as web1.n2,
+            so there is one for each guest and target. For many guests, use a ReplicationPolicy.
+          required:
+            - spec
           x-kubernetes-validations:
-            - rule: "self.metadata.name == self.spec.guestName + '.' + self.spec.targetNodeName"
+            - rule: oldSelf.hasValue() || self.metadata.name == self.spec.guestName + '.' + self.spec.targetNodeName
               fieldPath: .metadata.name
               messageExpression: >-
-                '"' + self.metadata.name + '" is not the name of this job: the job that copies guest "' + self.spec.guestName + '" to "' + self.spec.targetNodeName + '" is named "' +
-                self.spec.guestName + '.' + self.spec.targetNodeName + '", so that there is only one'
-              message: >-
-                a job is named <guest>.<node>, such as web1.n2, so that there is only one for each guest and target
+                '"' + self.metadata.name + '" is not the name of this job: the job that copies guest "' + self.spec.guestName + '" to "' +
+                self.spec.targetNodeName + '" is named "' + self.spec.guestName + '.' + self.spec.targetNodeName + '", so that there is only one'
+              message: a job is named <guest>.<node>, such as web1.n2, so that there is only one for each guest and target
+              optionalOldSelf: true
           properties:
             apiVersion:
               type: string
@@ -117,14 +121,20 @@ spec:
             spec:
               title: ReplicationJobSpec
               type: object
-              required: [guestName, targetNodeName]
+              required:
+                - guestName
+                - targetNodeName
               description: What is copied where and when.
               x-kubernetes-validations:
-                - rule: self.guestName == oldSelf.guestName
+                - rule: >-
+                    oldSelf.?guest.hasValue() || (oldSelf.?target.hasValue() || (oldSelf.?rateMBps.hasValue() || (oldSelf.?number.hasValue() ||
+                    (self.guestName == oldSelf.guestName))))
                   fieldPath: .guestName
                   reason: FieldValueForbidden
                   message: the guest of a job cannot change; make a job for the other guest and delete this one
-                - rule: self.targetNodeName == oldSelf.targetNodeName
+                - rule: >-
+                    oldSelf.?guest.hasValue() || (oldSelf.?target.hasValue() || (oldSelf.?rateMBps.hasValue() || (oldSelf.?number.hasValue() ||
+                    (self.targetNodeName == oldSelf.targetNodeName))))
                   fieldPath: .targetNodeName
                   reason: FieldValueForbidden
                   message: the target of a job cannot change; make a job for the other target and delete this one
@@ -151,33 +161,32 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 128
-                  default: "*/15"
+                  default: '*/15'
                   description: >-
                     When it runs, a calendar event: days and times, where a bare number is minutes. Default */15, every 15 minutes. Others: "*/5",
                     "22:30", "mon..fri 8..17:0/15", "sat 3:00", hourly, daily, weekly. Missed runs are made up for by one. "quorate schedule" prints
                     what a schedule means. A job begins up to 5 minutes later, always by the same delay, so that not all jobs begin at once.
                   x-kubernetes-validations:
-                    # Words and signs of a schedule, in their order. What the grammar refuses beyond that is told by the condition Ready.
                     - rule: >-
-                        !self.matches('^ *$') &&
-                        self.lowerAscii().matches('^ *((minute|hour|dai|week|month|quarter|semi-?annual|year|annual)ly|((sun|mon|tue|wed|thu|fri|sat)[a-z.,]*)?( *[0-9*/][0-9*:,./-]*)*)( +utc)? *$')
+                        !self.matches('^ *$') && self.lowerAscii().matches('^
+                        *((minute|hour|dai|week|month|quarter|semi-?annual|year|annual)ly|((sun|mon|tue|wed|thu|fri|sat)[a-z.,]*)?(
+                        *[0-9*/][0-9*:,./-]*)*)( +utc)? *$')
                       messageExpression: >-
-                        self.lowerAscii().matches('(mon|tue|wed|thu|fri|sat|sun)[a-z]*-[a-z]') ?
-                        'days are not joined by a hyphen; write two dots, as in "mon..fri"' :
-                        self.lowerAscii().matches(' [a-z]+/[a-z]| [a-z]{1,2}[ecsdm]t *$') ?
-                        'a time zone does not belong into the schedule; remove it, and set timeZone, such as Europe/Berlin' :
-                        self.lowerAscii().matches('ly +[0-9*]') ?
-                        'a word such as daily stands alone; write "3:30" for every day at that time, or "mon 3:30" for every week' :
-                        'not a schedule; write days and times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"'
+                        self.lowerAscii().matches('(mon|tue|wed|thu|fri|sat|sun)[a-z]*-[a-z]') ? 'days are not joined by a hyphen; write two dots, as
+                        in "mon..fri"' : self.lowerAscii().matches(' [a-z]+/[a-z]| [a-z]{1,2}[ecsdm]t *$') ? 'a time zone does not belong into the
+                        schedule; remove it, and set timeZone, such as Europe/Berlin' : self.lowerAscii().matches('ly +[0-9*]') ? 'a word such as
+                        daily stands alone; write "3:30" for every day at that time, or "mon 3:30" for every week' : 'not a schedule; write days and
+                        times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"'
                       message: not a schedule; write days and times, such as "*/15" for every 15 minutes, "22:30" or "mon..fri 8..17:0/15"
-                    - rule: "!self.matches('/(6[1-9]|[7-9][0-9]|[1-9][0-9]{2,})[^-]*$')"
+                    - rule: '!self.matches(''/(6[1-9]|[7-9][0-9]|[1-9][0-9]{2,})[^-]*$'')'
                       message: >-
-                        a repetition begins anew with each hour or day, so it is at most 60; write "*/30", "*/2:00" for every two hours, or a list such as "0,8,16:30"
-                    - rule: "!self.matches('^ *([^ ]+ +){4,}[^ ]+ *$')"
+                        a repetition begins anew with each hour or day, so it is at most 60; write "*/30", "*/2:00" for every two hours, or a list
+                        such as "0,8,16:30"
+                    - rule: '!self.matches(''^ *([^ ]+ +){4,}[^ ]+ *$'')'
                       message: >-
-                        too many words, as in a line of cron; write days and times, such as "3:00" for every day at three, "*/15" or
-                        "mon..fri 8..17:0/15"
-                    - rule: "!self.matches('(^|[ .,])(2[4-9]|[3-9][0-9]|[0-9]{3,}):') && !self.matches(':([6-9][0-9]|[0-9]{3,})')"
+                        too many words, as in a line of cron; write days and times, such as "3:00" for every day at three, "*/15" or "mon..fri
+                        8..17:0/15"
+                    - rule: '!self.matches(''(^|[ .,])(2[4-9]|[3-9][0-9]|[0-9]{3,}):'') && !self.matches('':([6-9][0-9]|[0-9]{3,})'')'
                       message: no clock shows this; hours go from 0 to 23 and minutes from 0 to 59, as in "22:30"
                 timeZone:
                   type: string
@@ -192,11 +201,11 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 24
-                  description: "Bytes that the job may send in a second, with the unit, for example 50M. Default: no limit."
+                  description: 'Bytes that the job may send in a second, with the unit, for example 50M. Default: no limit.'
                   x-kubernetes-validations:
                     - rule: self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k'))
                       message: not a whole number of bytes in a second, at least 100k; write it as in 50M
-                    - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
+                    - rule: '!self.matches(''^[0-9]+([kMGTP]|[KMGTP]i)?$'') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity(''1T''))'
                       message: more than any network carries; write at most 1T, or leave it out for no limit
                 suspend:
                   type: boolean
@@ -212,7 +221,7 @@ spec:
                   title: Retention
                   type: object
                   default: {}
-                  description: "Snapshots that are kept beyond the one that the next run needs. Default: none."
+                  description: 'Snapshots that are kept beyond the one that the next run needs. Default: none.'
                   properties:
                     source:
                       title: RetentionPolicy
@@ -231,8 +240,8 @@ spec:
                           type: string
                           maxLength: 128
                           description: >-
-                            Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
+                            Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none. 7x1d keeps the
+                            first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d
@@ -253,8 +262,8 @@ spec:
                           type: string
                           maxLength: 128
                           description: >-
-                            Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none.
-                            7x1d keeps the first snapshot of each of the last 7 days (UTC) that have one.
+                            Intervals in which one snapshot each is kept, joined by |, for example 24x1h|7x1d|4x1w. Default: none. 7x1d keeps the
+                            first snapshot of each of the last 7 days (UTC) that have one.
                           x-kubernetes-validations:
                             - rule: self.matches('^[1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw]([|][1-9][0-9]{0,3}x[1-9][0-9]{0,3}[mhdw])*$')
                               message: not a grid; write count x interval joined by |, such as 24x1h|7x1d
@@ -267,38 +276,53 @@ spec:
                     type:
                       title: TransferType
                       type: string
-                      enum: [Secure, Insecure]
-                      description: "Secure: mutual TLS between the agents. Insecure: in the clear, unless the stream has a limit or compression is Zstd. Default: Cluster.spec.migration.type."
+                      enum:
+                        - Secure
+                        - Insecure
+                      description: >-
+                        Secure: mutual TLS between the agents. Insecure: in the clear, unless the stream has a limit or compression is Zstd. Default:
+                        Cluster.spec.migration.type.
                     network:
                       type: string
                       maxLength: 49
-                      description: "Network for the data as CIDR. Default: Cluster.spec.migration.network."
+                      description: 'Network for the data as CIDR. Default: Cluster.spec.migration.network.'
                       x-kubernetes-validations:
                         - rule: isCIDR(self)
                           message: not a network; write it as address and prefix length, such as 10.7.0.0/24
-                        - rule: "!isCIDR(self) || cidr(self) == cidr(self).masked()"
+                        - rule: '!isCIDR(self) || cidr(self) == cidr(self).masked()'
                           message: this is the address of a host with its prefix length; write the network, with the bits after the prefix zero
-                        - rule: "!self.matches('/[0-7]$|[.][0-9]+/32$|/128$')"
+                        - rule: '!self.matches(''/[0-7]$|[.][0-9]+/32$|/128$'')'
                           message: no network that hosts can share; write one with a prefix length from 8 to 31, or for IPv6 from 8 to 127
-                        - rule: "self.matches('/[0-7]$|[.][0-9]+/32$|/128$') || !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')"
+                        - rule: >-
+                            self.matches('/[0-7]$|[.][0-9]+/32$|/128$') ||
+                            !self.lowerAscii().matches('^((0|127|22[4-9]|2[3-5][0-9])[.]|(::|0+:|fe[89ab][0-9a-f]:|ff[0-9a-f]{2}:))')
                           message: >-
-                            hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that they
-                            share, such as 10.6.0.0/24 or fd00:6::/64
+                            hosts do not reach each other by addresses in here (loopback, link-local, multicast or reserved); write the network that
+                            they share, such as 10.6.0.0/24 or fd00:6::/64
                     compression:
                       type: string
-                      enum: [Auto, None, Zstd]
+                      enum:
+                        - Auto
+                        - None
+                        - Zstd
                       default: Auto
                       description: >-
-                        Auto: Zstd where the network is slower than the compressor, as with a low bandwidth, and the data shrink. None: never. Zstd: always. Default Auto.
+                        Auto: Zstd where the network is slower than the compressor, as with a low bandwidth, and the data shrink. None: never. Zstd:
+                        always. Default Auto.
                 existingSnapshots:
                   type: string
-                  enum: [Skip, Send, Refuse]
+                  enum:
+                    - Skip
+                    - Send
+                    - Refuse
                   description: >-
                     What a first copy does with the snapshots that a volume has already. Skip: they stay on the source. Send: the target gets them
                     too. Refuse: no first copy is made while a volume has snapshots that no job made. Default Skip.
                 emptySnapshotsOfOthers:
                   type: string
-                  enum: [Keep, Remove]
+                  enum:
+                    - Keep
+                    - Remove
                   description: >-
                     What happens to a snapshot that another tool makes of the copy, and that equals the last replicated one. Keep: it stays, and the
                     log names it. Remove: the next run destroys it; that needs ZFS in the kernel. Default Keep.
@@ -314,9 +338,43 @@ spec:
                       message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
                 removalPolicy:
                   type: string
-                  enum: [Delete, Keep]
+                  enum:
+                    - Delete
+                    - Keep
                   default: Delete
-                  description: "What happens to the copy on the target when the job is deleted. Delete: removed. Keep: left. Default Delete."
+                  description: 'What happens to the copy on the target when the job is deleted. Delete: removed. Keep: left. Default Delete.'
+                number:
+                  type: integer
+                  description: 'Deprecated; remove it: the id of a job follows from its guest and target.'
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'number is a former name; remove it: the id of a job follows from its guest and target, or run: kubectl quorate upgrade -f FILE'
+                rateMBps:
+                  type: integer
+                  description: Deprecated; write bandwidth, with the unit M after the number.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'rateMBps is a former name; write bandwidth, with the unit M after the number, or run: kubectl quorate upgrade -f FILE'
+                target:
+                  type: string
+                  minLength: 1
+                  maxLength: 63
+                  description: Deprecated; write targetNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'target is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
+                guest:
+                  type: string
+                  minLength: 1
+                  maxLength: 40
+                  description: Deprecated; write guestName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'guest is a former name; write guestName, or run: kubectl quorate upgrade -f FILE'
             status:
               title: ReplicationJobStatus
               type: object
@@ -330,7 +388,8 @@ spec:
                   type: string
                   maxLength: 63
                   description: >-
-                    Identity of the job, after which its snapshots are named: the vmid of the guest and the node id of spec.targetNodeName, for example 100-2.
+                    Identity of the job, after which its snapshots are named: the vmid of the guest and the node id of spec.targetNodeName, for
+                    example 100-2.
                 sourceNodeName:
                   type: string
                   maxLength: 63
@@ -338,12 +397,18 @@ spec:
                 targetNodeName:
                   type: string
                   maxLength: 63
-                  description: "The node that receives: spec.target, or the node the guest came from when it has moved to spec.target."
+                  description: 'The node that receives: spec.target, or the node the guest came from when it has moved to spec.target.'
                 state:
                   title: ReplicationState
                   type: string
-                  enum: [Idle, Running, Failed, Suspended]
-                  description: "Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or was asked for. Failed: the last run failed, it is tried again. Suspended: does not run by schedule."
+                  enum:
+                    - Idle
+                    - Running
+                    - Failed
+                    - Suspended
+                  description: >-
+                    Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or was asked for.
+                    Failed: the last run failed, it is tried again. Suspended: does not run by schedule.
                 observedRunNow:
                   type: string
                   maxLength: 64
@@ -388,12 +453,15 @@ spec:
                       description: When it ended; absent while it runs.
                     outcome:
                       type: string
-                      enum: [Succeeded, Failed, Interrupted]
-                      description: "What came of it. Interrupted: the agent or host went away; it goes on where it can."
+                      enum:
+                        - Succeeded
+                        - Failed
+                        - Interrupted
+                      description: 'What came of it. Interrupted: the agent or host went away; it goes on where it can.'
                     reason:
                       type: string
                       maxLength: 63
-                      description: "CamelCase reason of a failure: NetworkUnreachable, NoSpace, StorageMissing, Diverged, Locked …"
+                      description: 'CamelCase reason of a failure: NetworkUnreachable, NoSpace, StorageMissing, Diverged, Locked …'
                     message:
                       type: string
                       maxLength: 1024
@@ -405,6 +473,22 @@ spec:
                     full:
                       type: boolean
                       description: Whether everything was sent and not a delta.
+                    finishedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write completionTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'finishedAt is a former name; write completionTime, or run: kubectl quorate upgrade -f FILE'
+                    startedAt:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write startTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'startedAt is a former name; write startTime, or run: kubectl quorate upgrade -f FILE'
                 snapshot:
                   title: SnapshotReference
                   type: object
@@ -426,20 +510,33 @@ spec:
                     consistency:
                       title: SnapshotConsistency
                       type: string
-                      enum: [Frozen, Crash, Stopped]
+                      enum:
+                        - Frozen
+                        - Crash
+                        - Stopped
                       description: >-
-                        Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut.
-                        Stopped: the guest did not run. Absent: not known.
+                        Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut. Stopped: the
+                        guest did not run. Absent: not known.
+                    time:
+                      type: string
+                      format: date-time
+                      description: Deprecated; write creationTime.
+                      x-kubernetes-validations:
+                        - rule: oldSelf.hasValue()
+                          optionalOldSelf: true
+                          message: 'time is a former name; write creationTime, or run: kubectl quorate upgrade -f FILE'
                 copies:
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: atomic
-                  description: >-
-                    The copies that this job has made on each node. There can be several, because the job changes its target when the guest moves.
+                  description: The copies that this job has made on each node. There can be several, because the job changes its target when the guest moves.
                   items:
                     title: ReplicaCopy
                     type: object
-                    required: [nodeName, snapshotName, creationTime]
+                    required:
+                      - nodeName
+                      - snapshotName
+                      - creationTime
                     description: The copy on one node.
                     properties:
                       nodeName:
@@ -463,6 +560,27 @@ spec:
                           type: string
                           maxLength: 63
                           description: Name of a volume of the guest.
+                      time:
+                        type: string
+                        format: date-time
+                        description: Deprecated; write creationTime.
+                        x-kubernetes-validations:
+                          - rule: 'false'
+                            message: 'time is a former name; write creationTime, or run: kubectl quorate upgrade -f FILE'
+                      snapshot:
+                        type: string
+                        maxLength: 255
+                        description: Deprecated; write snapshotName.
+                        x-kubernetes-validations:
+                          - rule: 'false'
+                            message: 'snapshot is a former name; write snapshotName, or run: kubectl quorate upgrade -f FILE'
+                      node:
+                        type: string
+                        maxLength: 63
+                        description: Deprecated; write nodeName.
+                        x-kubernetes-validations:
+                          - rule: 'false'
+                            message: 'node is a former name; write nodeName, or run: kubectl quorate upgrade -f FILE'
                 baseGuid:
                   type: string
                   maxLength: 63
@@ -471,12 +589,14 @@ spec:
                   type: array
                   maxItems: 18
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [name]
+                  x-kubernetes-list-map-keys:
+                    - name
                   description: The same for each volume.
                   items:
                     title: ReplicatedVolume
                     type: object
-                    required: [name]
+                    required:
+                      - name
                     description: One volume.
                     properties:
                       name:
@@ -520,8 +640,7 @@ spec:
                   type: array
                   maxItems: 100
                   x-kubernetes-list-type: atomic
-                  description: >-
-                    The end of the log of the last run, at most 2,000 characters. The log of the agent that sends has the whole logs of all runs.
+                  description: The end of the log of the last run, at most 2,000 characters. The log of the agent that sends has the whole logs of all runs.
                   items:
                     type: string
                     maxLength: 300
@@ -530,13 +649,21 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys: [type]
+                  x-kubernetes-list-map-keys:
+                    - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run failed; the reason says why), CopiesRemoved (of a job that is being deleted: its copies are gone).
+                    What is true at the moment, each with a reason and a message: Ready (the summary), Fresh (the copy is not older than two
+                    intervals), Failed (the last run failed; the reason says why), CopiesRemoved (of a job that is being deleted: its copies are
+                    gone).
                   items:
                     title: Condition
                     type: object
-                    required: [type, status, reason, message, lastTransitionTime]
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
                     description: One condition.
                     properties:
                       type:
@@ -546,7 +673,10 @@ spec:
                         description: Which condition.
                       status:
                         type: string
-                        enum: ["True", "False", Unknown]
+                        enum:
+                          - 'True'
+                          - 'False'
+                          - Unknown
                         description: Whether it holds.
                       observedGeneration:
                         type: integer
@@ -566,3 +696,43 @@ spec:
                         type: string
                         maxLength: 4096
                         description: Why, and what to do, for people.
+                nextSync:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write nextSyncTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'nextSync is a former name; write nextSyncTime, or run: kubectl quorate upgrade -f FILE'
+                lastSync:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write lastSyncTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'lastSync is a former name; write lastSyncTime, or run: kubectl quorate upgrade -f FILE'
+                lastTry:
+                  type: string
+                  format: date-time
+                  description: Deprecated; write lastAttemptTime.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'lastTry is a former name; write lastAttemptTime, or run: kubectl quorate upgrade -f FILE'
+                target:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write targetNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'target is a former name; write targetNodeName, or run: kubectl quorate upgrade -f FILE'
+                source:
+                  type: string
+                  maxLength: 63
+                  description: Deprecated; write sourceNodeName.
+                  x-kubernetes-validations:
+                    - rule: oldSelf.hasValue()
+                      optionalOldSelf: true
+                      message: 'source is a former name; write sourceNodeName, or run: kubectl quorate upgrade -f FILE'
