@@ -55,6 +55,7 @@ generate: deps
 	$(NODE) crds/generate.ts
 	$(NODE) charts/quorate/generate.ts
 	$(NODE) docs/generate.ts
+	$(NODE) e2e/compatibility/surface.ts
 
 bench: deps
 	$(NODE) bench/run.ts

@@ -24,6 +24,7 @@ export { conditionOf, type Finding, findCondition } from "./conditions.ts";
 export { SESSION_LIMIT_MS } from "./console-session.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
+export { FORMER_NAMES, type FormerName, keepsName, placeOf, UPGRADE_MANAGER } from "./former-names.ts";
 export {
   copyTimes,
   dataTimesOf,
@@ -66,10 +67,10 @@ export {
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
+  RESERVED_VMIDS_ANNOTATION,
   STORAGE_IN_USE,
   STORE_WENT_BACK,
   UNSELECTED_ANNOTATION,
-  RESERVED_VMIDS_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 export {

@@ -18,6 +18,7 @@ import { addReplication } from "./replication-commands.ts";
 import { rotateKey } from "./rotate-key.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
 import { setDisarm, setMaintenance, setState, waitForArmed } from "./settings.ts";
+import { addUpgrade } from "./upgrade.ts";
 import { addViews } from "./view-commands.ts";
 
 /** `kubectl quorate`: sets the exit code, 0 ok, 1 failure, 64 wrong usage; throws nothing. */
@@ -62,6 +63,7 @@ function program(): Command {
     addImporting,
     addReplication,
     addRecoveryPoints,
+    addUpgrade,
     addConsoles,
     addImages,
   ])

@@ -1,5 +1,5 @@
 /** Finds the former names in an object, and gives it the present ones. Pure. */
-import { FORMER_NAMES, type FormerName, keepsName, placeOf } from "../crds/former-names.ts";
+import { FORMER_NAMES, type FormerName, keepsName, placeOf } from "../crds/index.ts";
 
 export type Data = Record<string, unknown>;
 export type Path = readonly (string | number)[];

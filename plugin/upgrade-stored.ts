@@ -11,8 +11,8 @@ import {
   HA_RULES,
   MIGRATIONS,
   REPLICATION_JOBS,
+  UPGRADE_MANAGER,
 } from "../crds/index.ts";
-import { UPGRADE_MANAGER } from "../crds/former-names.ts";
 import type { KubeApi, KubeObject, ObjectMeta, ResourceType } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { type Data, type Edit, edited, editsOf, renamedOwnership } from "./upgrade-names.ts";

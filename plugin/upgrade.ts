@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { UPGRADE_MANAGER } from "../crds/former-names.ts";
+import { UPGRADE_MANAGER } from "../crds/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { print } from "./command-line.ts";
 import { type ConnectionFlags, connectTo } from "./connection.ts";

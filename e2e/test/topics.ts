@@ -41,6 +41,10 @@ const FEW_RUNS = replication("run", "cases", "removal", "guest-mark");
 const MANY_RUNS = replication("copies", "killed");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
+  upgrade: {
+    about: "an upgrade from the released version, and a failover",
+    only: ["e2e/compatibility/upgrade.lab.test.ts"],
+  },
   model: { about: "the fencing model, with many faults", also: ["e2e/test/fencing.model.test.ts"] },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
