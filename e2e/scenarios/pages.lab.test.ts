@@ -6,7 +6,6 @@ import { after, before, describe, it } from "node:test";
 import { follow, type Reader } from "../../docs/testing/page.ts";
 import { findLab, type Lab, labUp, whyNoLab } from "../../lab/index.ts";
 import { PLAIN_CLUSTERS } from "../../lab/installed/index.ts";
-import { LONG } from "./scene.ts";
 
 /** The name that `quorate lab` uses when none is given, as in the pages. */
 const NAME = "lab";
@@ -23,9 +22,7 @@ const PAGES = [
   "disaster-recovery.md",
   "maintenance.md",
 ];
-const skip =
-  (LONG ? whyNoLab() : "make test-long follows the pages on real hosts") ??
-  (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
+const skip = whyNoLab() ?? (findLab(NAME) === undefined ? false : `the lab "${NAME}" is in use`);
 
 /** docs/pages.api.test.ts does the same with simulated hosts, as far as those go. */
 describe("a reader with a lab", { skip }, () => {
