@@ -20,7 +20,8 @@ import { sessionKey } from "../../relay/index.ts";
 import { type Relay, startRelay } from "../../relay/server.ts";
 import { whyNotAvailable } from "../../tools/index.ts";
 import { uploadImage } from "../images/upload.ts";
-import { openGuest, type Place } from "./index.ts";
+import { openGuest } from "./guest.ts";
+import type { Place } from "./session.ts";
 import { startPlugin, typeOnConsole, type User, vncGreeting } from "./testing/index.ts";
 import { OWN_ADDRESS, publishRelays } from "./testing/relays.ts";
 

@@ -1,4 +1,3 @@
 /** Connections of a user to an agent, through the API server. They know no terminal, so that other front ends can use them. */
-export { openGuest, stayConnected } from "./guest.ts";
 export { harmless } from "./harmless.ts";
 export { openSession, type Place } from "./session.ts";
