@@ -69,11 +69,17 @@ interface Role {
 
 /** What the role may write of the API of Quorate, as `resource verb`. */
 function granted(part: "controllers" | "agent"): string[] {
-  const template = readFileSync(join(root, `charts/quorate/templates/${part}/rbac.yaml`), "utf8");
+  const templates = [part, "relay"].map((folder) => join(root, `charts/quorate/templates/${folder}/rbac.yaml`));
   // Nothing that the chart fills in is about these kinds.
-  const roles = loadAll(template.replace(/\{\{.*?\}\}/g, "filled-in")) as Role[];
-  const role = roles.find(({ kind, metadata }) => kind === "ClusterRole" && metadata?.name === `quorate-${part}`);
-  return (role?.rules ?? [])
+  const filled = (path: string) =>
+    readFileSync(path, "utf8")
+      .replace(/^\s*\{\{.*\}\}$/gm, "")
+      .replace(/\{\{.*?\}\}/g, "filled-in");
+  const names = [`quorate-${part}`, `quorate-${part}-sessions`];
+  return (templates.flatMap((path) => loadAll(filled(path))) as (Role | null)[])
+    .flatMap((role) =>
+      role?.kind === "ClusterRole" && names.includes(role.metadata?.name ?? "") ? (role.rules ?? []) : [],
+    )
     .filter(({ apiGroups }) => apiGroups.includes("quorate.dev"))
     .flatMap(({ resources, verbs }) => resources.flatMap((resource) => verbs.map((verb) => `${resource} ${verb}`)))
     .filter((right) => !/ (get|list|watch)$/.test(right))
