@@ -11,23 +11,36 @@ const CLASSES: Record<ErrorClass, { title: string; action: string }> = {
 /** The lab and the benchmarks have reasons in the same table, which no user meets. */
 const SHIPPED = "{agent,controllers,corosync,crds,keeper,kube,lib,plugin}/**/*.ts";
 
-/** The reasons of lib/errors.ts that shipped code uses, by class, each with the parts that use it. */
+/** All reasons that shipped code uses, each with the parts that use it: errors by class, then the rest of the released surface. */
 export function reasonsPage(root: string): string {
-  const [table = ""] = /const REASONS = .*? as const/s.exec(readFileSync(join(root, "lib/errors.ts"), "utf8")) ?? [];
-  const reasons = [...quotedWords(table)].toSorted();
+  const read = (file: string) => readFileSync(join(root, file), "utf8");
+  const errors = quotedWords(/const REASONS = .*? as const/s.exec(read("lib/errors.ts"))?.[0] ?? "");
+  const released = [...read("e2e/compatibility/surface.txt").matchAll(/^reason (\w+)$/gm)].map(([, name = ""]) => name);
   const parts = partsByWord(root);
-  const sections = Object.entries(CLASSES).map(([errorClass, { title, action }]) => {
+  const section = (title: string, text: string, reasons: readonly string[]) => {
     const rows = reasons
-      .filter((reason) => parts.has(reason) && new QuorateError(reason as Reason, "").class === errorClass)
+      .filter((reason) => parts.has(reason))
+      .toSorted()
       .map((reason) => `| \`${reason}\` | ${[...(parts.get(reason) ?? [])].toSorted().join(", ")} |\n`);
-    return `## ${title}\n\n${action}\n\n| reason | used in |\n|---|---|\n${rows.join("")}`;
-  });
+    return `## ${title}\n\n${text}\n\n| reason | used in |\n|---|---|\n${rows.join("")}`;
+  };
+  const classOf = (reason: string) => new QuorateError(reason as Reason, "").class;
   return [
-    "<!-- Generated from lib/errors.ts by `node docs/generate.ts`. Do not edit. -->\n",
-    "# Error reasons\n",
-    "Conditions, events, logs and the plugin report an error with one of these reasons, and with a message that names the object and the remedy.\n" +
-      "Reasons are stable, so alerts may match them. Conditions also have reasons that describe a state: see [each kind](README.md).\n",
-    ...sections,
+    "<!-- Generated from lib/errors.ts and e2e/compatibility/surface.txt by `node docs/generate.ts`. Do not edit. -->\n",
+    "# Reasons\n",
+    "Conditions, events, logs and the plugin give one of these reasons, with a message that names the object and the remedy. Reasons are stable, so alerts may match them.\n",
+    ...Object.entries(CLASSES).map(([name, { title, action }]) =>
+      section(
+        title,
+        action,
+        [...errors].filter((reason) => classOf(reason) === name),
+      ),
+    ),
+    section(
+      "States and events",
+      "These describe a state or a change, which may or may not be a problem. [Each kind](README.md) describes its conditions.",
+      released.filter((reason) => !errors.has(reason)),
+    ),
   ].join("\n");
 }
 
