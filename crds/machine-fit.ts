@@ -1,5 +1,49 @@
 /** Whether a node has what a virtual machine needs. */
-import type { GuestMachine, NodeMachines } from "./types.ts";
+import type { ClusterNode, Guest, GuestMachine, NodeMachines } from "./types.ts";
+
+/** `status.machines.bridges` has no more names, so a full list may be incomplete. */
+const MOST_BRIDGES = 256;
+
+/** Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node. Undefined: nothing is known against it. */
+export function whyNotStartable(guest: Guest, { status }: Pick<ClusterNode, "status">): string | undefined {
+  const { machine } = guest.spec;
+  if (machine?.driver !== "QEMU") return undefined;
+  const offer = status?.machines;
+  if (offer === undefined) {
+    const field = newerField(guest, machine);
+    return (
+      field && `does not report status.machines, which ${field} needs; upgrade its agent, or wait until it has started`
+    );
+  }
+  if (offer.emulator === undefined) return "has no QEMU that works; install qemu-system-x86 or qemu-kvm";
+  const firmware = machine.secureBoot === "Enabled" ? "SecureBoot" : "UEFI";
+  if (machine.firmware === "UEFI" && !offer.firmware?.includes(firmware))
+    return `has no ${firmware} firmware; install ovmf or edk2-ovmf`;
+  if (machine.tpm === "Enabled" && offer.tpm !== true) return "has no swtpm for the TPM; install swtpm";
+  const { bridges = [] } = offer;
+  const unplugged = machine.networks?.find(({ bridge }) => !bridges.includes(bridge));
+  if (unplugged !== undefined && bridges.length < MOST_BRIDGES)
+    return `has no bridge ${unplugged.bridge}; create it, or correct machine.networks`;
+  return lackingHardware(offer, { ...guest.status?.hardware, ...machine });
+}
+
+/** A field in use that an agent without `status.machines` would ignore. */
+function newerField({ spec: { volumes = [] } }: Guest, machine: GuestMachine): string | undefined {
+  const { networks = [], cdDrives = [] } = machine;
+  const uses = {
+    "machine.firmware": machine.firmware === "UEFI",
+    "machine.tpm": machine.tpm === "Enabled",
+    "machine.operatingSystem": machine.operatingSystem === "Windows",
+    "machine.cpuModel": (machine.cpuModel ?? "host") !== "host",
+    "machine.machineType": (machine.machineType ?? "q35") !== "q35",
+    "machine.cdDrives": cdDrives.length > 0,
+    "machine.cloudInit": machine.cloudInit !== undefined,
+    "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
+    "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
+    "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
+  };
+  return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
+}
 
 /** What the node's QEMU lacks of a machine type and a CPU model, with the remedy, as the end of a sentence that begins with the node. */
 export function lackingHardware(
