@@ -40,7 +40,9 @@ export async function launchMachine(guest: Machine, options: StartOptions, parts
   const as = await chooseUser(guest, folder, setup, parts);
   const root = as.user === undefined;
   const tpm = setup.disks.find(({ volume }) => volume === stateVolumes(guest.spec).tpm);
-  const writes = [folder, ...setup.disks.filter((disk) => disk !== tpm).map(({ path }) => path)];
+  // ExecStartPre has the unit's view of the files too, even with "+". The folder is root's.
+  const permits = `${PERMITS}/${guestId(guest)}`;
+  const writes = [folder, permits, ...setup.disks.filter((disk) => disk !== tpm).map(({ path }) => path)];
   const reads = setup.media.seed === undefined ? [] : [setup.media.seed];
   const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
   await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
@@ -54,7 +56,7 @@ export async function launchMachine(guest: Machine, options: StartOptions, parts
     );
   await options.launch?.(setup.hardware);
   options.signal?.throwIfAborted();
-  const permit = `${PERMITS}/${guestId(guest)}`;
+  const permit = `${permits}/permit`;
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   await new HostUnits(host)
     .start({
