@@ -54,8 +54,8 @@ format: deps
 generate: deps
 	$(NODE) crds/generate.ts
 	$(NODE) charts/quorate/generate.ts
-	$(NODE) docs/generate.ts
 	$(NODE) e2e/compatibility/surface.ts
+	$(NODE) docs/generate.ts
 
 bench: deps
 	$(NODE) bench/run.ts
