@@ -49,7 +49,7 @@ export {
   type WantedKey,
 } from "./keys.ts";
 export { isLeaving, nobodyStays } from "./leaving-nodes.ts";
-export { lackingHardware } from "./machine-fit.ts";
+export { lackingHardware, whyNotStartable } from "./machine-fit.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
 export {
   AGENT_SIGNER,
@@ -107,6 +107,7 @@ export {
 } from "./resolved-rules.ts";
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "./resource.ts";
 export { isSelected, type Selector } from "./selector.ts";
+export { STABLE_AFTER_MS } from "./stable-run.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./the-cluster.ts";
 export * from "./types.ts";
 export { type VmidTwins, vmidNotUnique, vmidTwins } from "./vmid-twins.ts";
