@@ -181,6 +181,15 @@ describe("a machine's network", { skip }, () => {
     assert.equal((await guests.reconcile(guest)).fault.reason, "NetworkLost");
   });
 
+  test("of an older release stays on its bridge, though its spec names another", async () => {
+    await sh("ip link add br0 up type bridge; ip link add br1 up type bridge");
+    await start(onBridge());
+    await sh("rm /run/quorate/started/lab.web1.json");
+    const { pendingChanges, fault } = await guests.reconcile(onBridge({ bridge: "br1" }));
+    assert.deepEqual([pendingChanges, fault], [["machine.networks"], undefined]);
+    assert.match(await sh("ip link show q100n0"), /master br0/);
+  });
+
   test("is refused without its bridge, and with a VLAN that the bridge would ignore", async () => {
     await assert.rejects(start(onBridge()), { reason: "BridgeMissing", message: /no bridge br0; create it/ });
     await sh("ip link add br0 up type bridge");

@@ -11,7 +11,7 @@ import type { Monitors } from "./monitors.ts";
 import { diskVolumes, type Machine } from "./shape.ts";
 import type { SnapshotHolds } from "./snapshot-holds.ts";
 import { pendingChanges, readStarted, writeStarted } from "./started.ts";
-import { replug, tapsOf } from "./taps.ts";
+import { isJoined, replug, tapsOf } from "./taps.ts";
 import type { Tpms } from "./tpm.ts";
 
 const AGENT_WITHIN_MS = 3_000;
@@ -50,9 +50,10 @@ export class Reconciler {
     const { host, tpms } = this.#parts;
     let started = await readStarted(host, guest);
     if (started === undefined) {
-      // An older release started it. Changes count from here.
-      started = guest;
-      await writeStarted(host, guest);
+      // An older release started it. Changes count from here, but taps that differ from the spec are left as they are.
+      const joined = await Promise.all(tapsOf(guest).map((tap) => isJoined(host, tap)));
+      started = joined.every(Boolean) ? guest : { ...guest, spec: { ...guest.spec, networks: [] } };
+      await writeStarted(host, started);
     }
     const network = await replug(host, tapsOf(started));
     const tpm = started.spec.tpm === "Enabled" ? await tpms.fault(guest) : undefined;

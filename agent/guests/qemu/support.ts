@@ -19,6 +19,7 @@ const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
 const TIMEOUT_MS = 30_000;
 /** Asking QEMU starts a process. An update of its package is noticed after this long. */
 const EMULATOR_AGAIN_MS = 600_000;
+const PACKAGES_AGAIN_MS = 60_000;
 
 type Emulator = Required<Pick<NodeMachines, "emulator" | "version" | "accelerator" | "machineTypes" | "cpuModels">>;
 
@@ -34,6 +35,7 @@ export class MachineSupport {
   readonly #options: SupportOptions;
   readonly #clock: Clock;
   #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
+  #installed: { readonly at: number; readonly offer: NodeMachines } | undefined;
   #offer: NodeMachines | undefined;
 
   constructor(options: SupportOptions) {
@@ -46,30 +48,34 @@ export class MachineSupport {
     return this.#offer;
   }
 
-  /** For `ClusterNode.status.machines`. */
-  async look(): Promise<NodeMachines> {
-    const { host } = this.#options;
+  /** For `ClusterNode.status.machines`. @param maxAgeMs of what is known of installed packages */
+  async look(maxAgeMs = PACKAGES_AGAIN_MS): Promise<NodeMachines> {
     const at = this.#clock.elapsedMs();
+    if (this.#installed === undefined || at - this.#installed.at >= maxAgeMs)
+      this.#installed = { at, offer: await this.#findInstalled(at) };
+    this.#offer = { ...this.#installed.offer, bridges: (await listBridges(this.#options.host)).slice(0, 256) };
+    return this.#offer;
+  }
+
+  async #findInstalled(at: number): Promise<NodeMachines> {
+    const { host } = this.#options;
     if (this.#emulator === undefined || at - this.#emulator.at > EMULATOR_AGAIN_MS) {
       const found = await this.#findEmulator();
       this.#emulator = found && { at, found };
     }
     const { ioUring: _, ...emulator } = this.#emulator?.found ?? { ioUring: false };
     const uefi = (await findUefi(host)).map(({ secureBoot }) => (secureBoot ? "SecureBoot" : "UEFI"));
-    const offer = {
+    return {
       architecture: machine(),
       ...emulator,
       firmware: [...new Set(["BIOS", ...uefi])].sort(),
       tpm: (await host.folders.isThere("/usr/bin/swtpm")) || (await host.folders.isThere("/usr/local/bin/swtpm")),
-      bridges: (await listBridges(host)).slice(0, 256),
     };
-    this.#offer = offer;
-    return offer;
   }
 
   /** @throws QuorateError ToolMissing */
   async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
-    const offer = await this.look();
+    const offer = await this.look(0);
     if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
     if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "swtpm for its TPM", "swtpm");
     const { ioUring, ...emulator } = this.#emulator.found;

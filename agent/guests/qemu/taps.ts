@@ -59,16 +59,19 @@ export async function unplug(host: Host, taps: readonly Tap[]): Promise<void> {
     await host.run("ip", ["link", "delete", "dev", device], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
 }
 
+export function isJoined(host: Host, { bridge, device }: Tap): Promise<boolean> {
+  return host.folders.isThere(`${NET}/${bridge}/brif/${device}`);
+}
+
 /** Plugs taps in again that have left their bridge, as after a restart of the host's network. Starts no program while all is well. */
 export async function replug(host: Host, taps: readonly Tap[]): Promise<GuestFault | undefined> {
   let fault: GuestFault | undefined;
   for (const tap of taps) {
     const flags = await attribute(host, tap.device, "flags");
-    const isJoined = await host.folders.isThere(`${NET}/${tap.bridge}/brif/${tap.device}`);
     if (flags === undefined) {
       const message = `network "${tap.name}": its tap ${tap.device} was deleted on the host; restart the guest`;
       fault ??= { reason: "NetworkLost", message };
-    } else if (!isJoined || (Number(flags) & IFF_UP) === 0)
+    } else if (!(await isJoined(host, tap)) || (Number(flags) & IFF_UP) === 0)
       await join(host, tap).catch((error: unknown) => {
         fault ??= { reason: "NetworkLost", message: classify(error).message };
       });
