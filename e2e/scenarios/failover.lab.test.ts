@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type Lab, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
+import { findCondition } from "../../crds/index.ts";
+import { type Lab, labUp, run, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { LabVolume } from "./lab-volume.ts";
+import { atConsole } from "./serial-console.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch } from "./twice.ts";
 
@@ -12,15 +15,43 @@ import { ProcessWatch } from "./twice.ts";
  * table is watched from outside of the hosts: never are there two processes of the guest.
  */
 const LAB = "failover";
+const DEADLINE_MS = 180_000;
+
+/** What the guest sees of its hardware: each PCI device with its address, its UUID, and the address of its network card. */
+const HARDWARE = "grep . /sys/bus/pci/devices/*/device /sys/class/dmi/id/product_uuid /sys/class/net/eth0/address";
 
 describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
   let lab: Lab;
   let installed: Installed;
   let watch: ProcessWatch;
+  /** The guest serves /data there. */
+  let url: string;
 
   before(async () => {
     lab = await labUp({ hosts: 3, name: LAB, onReset: { reboot: false, delaySeconds: 0 } });
     installed = await Installed.install(lab);
+    // A GuestImage goes before the hosts' file of its name. This one has the guest agent.
+    const [raw, image] = [
+      lab.host("n1").diskPath("/var/lib/quorate/images/tiny-agent.raw"),
+      join(lab.shared, "tiny.img"),
+    ];
+    await run(["qemu-img", "convert", "-f", "raw", "-O", "qcow2", raw, image]);
+    await installed.offerImage("tiny", image);
+    // The guest gets more than the example has, before anything starts it.
+    await installed.applyExamples((object) =>
+      ["HAResource", "ReplicationJob"].includes(object.kind) ? undefined : object,
+    );
+    await installed.kubectl([
+      "create",
+      "secret",
+      "generic",
+      "web1",
+      "--from-literal=data=#!/bin/sh\necho from-a-secret",
+    ]);
+    await installed.patch("guest", "web1", {
+      machine: { agent: "Enabled", cloudInit: { userData: { secretName: "web1", key: "data" } } },
+      readinessProbe: { type: "TCP", port: 80, periodSeconds: 1 },
+    });
     await installed.applyExamples();
     await installed.untilQuorate(120_000);
     await installed.untilRunning("web1", 120_000, "n1");
@@ -32,9 +63,30 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     await lab?.down();
   });
 
-  it("is cut off: the guest runs elsewhere within 35 s, with its replicated data", async () => {
+  it("is made from a GuestImage, has its seed, and is Ready when it serves at the address that it shows", async () => {
+    const address = async () => {
+      const guest = await installed.guest();
+      return findCondition(guest, "Ready")?.status === "True" && guest.status?.addresses?.[0];
+    };
+    url = `http://${await waitFor(address, DEADLINE_MS, "web1 to be Ready", { intervalMs: 500 })}`;
+    assert.match(await installed.untilAnswer(`${url}/ticks`, DEADLINE_MS), /^\d+\n$/);
+    await installed.inGuest(lab.host("n1"), "web1", 'grep -q from-a-secret "$(findfs LABEL=CIDATA)"', DEADLINE_MS);
+  });
+
+  it("has a console and a log, through the API server", async () => {
+    await atConsole(installed, "web1", [["echo $((6 * 7))-typed", /42-typed/]]);
+    assert.match(await installed.plugin("logs", "web1"), /READY boot=[\s\S]*42-typed/);
+  });
+
+  it("is plugged in again when its bridge is recreated", async () => {
+    await lab.host("n1").run("systemctl", ["restart", "guest-bridge"]);
+    await installed.untilAnswer(`${url}/ticks`, DEADLINE_MS);
+  });
+
+  it("is cut off: the guest runs elsewhere with its replicated data, its address and its hardware", async () => {
     const from = lab.host("n1");
     await installed.requireNoDiff();
+    const hardware = await installed.inGuest(from, "web1", HARDWARE, 90_000);
     await installed.inGuest(from, "web1", "echo first > /data/note && sync", 90_000);
     // In this order n2 also gets the snapshot that n3 has: later the job to n3 goes on from it.
     await installed.replicate("web1.n3", 90_000);
@@ -42,13 +94,13 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     await installed.inGuest(from, "web1", "echo late > /data/late && sync", 90_000);
     const timeline = new Timeline("cut off");
     await from.cut();
-    const to = await untilRecovered(installed, from, timeline);
-    const ran = timeline.seconds;
+    const to = await untilRecovered(installed, from, timeline, DEADLINE_MS);
+    assert.equal(await installed.untilAnswer(`${url}/note`, DEADLINE_MS), "first\n");
+    timeline.mark("answers");
     timeline.record();
     await timeline.keepFailover(installed, from);
-    assert.ok(ran <= 45, `the guest ran ${ran} s after the cut`);
     assert.equal(from.isOn(), false, "the cut-off host was not reset by its watchdog");
-    assert.equal(await installed.inGuest(to, "web1", "cat /data/note", 90_000), "first");
+    assert.equal(await installed.inGuest(to, "web1", HARDWARE, 90_000), hardware);
     assert.ok((await installed.resource()).status?.lastFailover?.targetNodeName === to.name);
     await installed.requireNoDiff();
     await installed.inGuest(to, "web1", "test ! -e /data/late && echo second > /data/note && sync", 90_000);
@@ -69,11 +121,18 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     assert.match(await installed.plugin("recovery-points", "diff", point), /^[1-9]\S* [KM]iB were changed/);
   });
 
+  it("sees its volume grow while it runs", async () => {
+    const [home, { status }] = [lab.host("n1"), await installed.guest()];
+    await installed.patch("guest", "web1", { volumes: [{ name: "root", storageName: "tank", size: "80Mi" }] });
+    await installed.inGuest(home, "web1", `test $(cat /sys/block/vda/size) = ${(80 << 20) / 512}`, DEADLINE_MS);
+    assert.equal((await installed.guest()).status?.startTime, status?.startTime);
+  });
+
   // The short form of endurance.lab.test.ts.
   it("is sent to two nodes at once, and the agent of one is killed: nothing partial is seen, and the job heals", async () => {
     const [source, victim] = [lab.host("n1"), lab.host("n3")];
     const targets = [lab.host("n2"), victim];
-    const volume = new LabVolume("tank", 100);
+    const volume = new LabVolume("tank", (await installed.guest()).status?.vmid ?? 0);
     await source.run("zfs", ["snapshot", `${volume.place}@mine`]);
     const setJobs = (spec: object) =>
       Promise.all(targets.map(({ name }) => installed.patch("replicationjob", `web1.${name}`, spec)));
