@@ -32,7 +32,7 @@ export async function storeState(initial: InitialState, client: KubeApi): Promis
   for (const [id, given] of Object.entries(initial.services)) {
     const state = SERVICE_STATES[given.state] ?? "RequestStart";
     const target = given.target === undefined ? {} : { targetNodeName: given.target };
-    const command = { uid: `initial-${id}`, action: ACTIONS[state] ?? "None", ...target };
+    const command = { uid: `initial-${id}`, action: ACTIONS[state] ?? ("None" as const), ...target };
     const status = { state, nodeName: given.node, ...target, command };
     await execute(client, applyStatus(HA_RESOURCES, { metadata: metadata(id), status }, MANAGERS.ha));
   }

@@ -33,7 +33,6 @@ export function agentParts(options: PartsOptions, simulated: SimulatedGuests): N
 
 function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulated: SimulatedGuests): GuestParts {
   const { client, clock, host, log, node, namespace, permit, renewedAt, onChange } = options;
-  const { agent, machine } = simulated;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
   const units = new GuestUnits({ ...simulated, node, namespace });
   const drivers = new GuestDrivers({ host, storage: () => undefined, drivers: [units] });
@@ -66,17 +65,7 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
     isAdopted: () => caches.continues(),
     twinsOf: (name) => caches.twinsOf(name),
     permit,
-    abortReceives: async () => undefined,
-    sendVolumes: async ({ metadata: { name } }, target) => {
-      await agent.sleep(SEND_MS);
-      const isRefused = simulated.guests.runsOn(name, node) && !simulated.guests.move(name, node);
-      if (isRefused || !simulated.reaches(target) || !machine.runs)
-        throw new QuorateError("RunFailed", `the copies of ${name} do not come to ${target}`);
-    },
-    sendLast: async () => {
-      await agent.sleep(SEND_MS);
-      return [];
-    },
+    ...transfers(node, simulated),
     claim: () => () => undefined,
   });
   return {
@@ -101,6 +90,26 @@ function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulate
     },
     recoveryPoints: { look: async () => undefined, close: async () => undefined },
     sleep: { look: async () => undefined },
+  };
+}
+
+type Transfers = Pick<ConstructorParameters<typeof GuestOwner>[0], "abortReceives" | "sendVolumes" | "sendLast">;
+
+/** Disks take their time to another host, and fail as the scenario says. */
+function transfers(node: string, simulated: SimulatedGuests): Transfers {
+  const { agent, machine } = simulated;
+  return {
+    abortReceives: async () => undefined,
+    sendVolumes: async ({ metadata: { name } }, target) => {
+      await agent.sleep(SEND_MS);
+      const isRefused = simulated.guests.runsOn(name, node) && !simulated.guests.move(name, node);
+      if (isRefused || !simulated.reaches(target) || !machine.runs)
+        throw new QuorateError("RunFailed", `the copies of ${name} do not come to ${target}`);
+    },
+    sendLast: async () => {
+      await agent.sleep(SEND_MS);
+      return [];
+    },
   };
 }
 
