@@ -2747,12 +2747,12 @@ export interface HAResourceSpec {
    */
   groupName?: string;
   /**
-   * How often a failed start is tried again on the same node. Default 1.
+   * How often it is started again on the same node after a failed start or a crash. Default 1.
    */
   maxRestarts: number;
   /**
-   * To how many other nodes it is moved when it does not start. Default 1. Nodes that were tried are not tried again;
-   * the count begins anew after a successful start.
+   * To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are
+   * not tried again; the count begins anew after a successful start, or after crashes, when it has run for five minutes.
    */
   maxRelocations: number;
   /**
@@ -2991,6 +2991,10 @@ export interface HAAttempts {
    * Moves to another node because of them.
    */
   relocations?: number;
+  /**
+   * It failed after it had started. So the attempts are cleared only when it has run for five minutes.
+   */
+  crashed?: boolean;
   /**
    * Nodes on which it did not start, in order.
    */

@@ -9,6 +9,8 @@ import {
   NOT_CONFIRMED,
   type ResolvedRule,
   UNKNOWN_TIME,
+  volumesOf,
+  whyNotStartable,
 } from "../crds/index.ts";
 import { duration } from "./age.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -46,7 +48,8 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
     const { name } = node.metadata;
     const priority = preference?.priorities.get(name);
     const isHere = (resource.status?.nodeName ?? guest?.status?.nodeName) === name;
-    const against = objection(view, resource, node, preference);
+    const unfit = guest && whyNotStartable(guest, node);
+    const against = objection(view, resource, node, preference) ?? (unfit && `${name} ${unfit}`);
     const data = dataOn(view, guest, name);
     const lacks = guest && lackOf(view, resource, guest, name);
     const verdict = isHere ? here(against) : (against ?? `${rank(priority, best, preference)}${lacks ?? ""}`);
@@ -122,13 +125,15 @@ function objection(
   preference: Preference | undefined,
 ): string | undefined {
   const { name } = node.metadata;
+  const { triedNodeNames = [], crashed } = resource.status?.attempts ?? {};
+  const failed = crashed ? "it failed here" : "it did not start here";
   return (
     unusable(node) ??
     (preference?.strict === true && !preference.priorities.has(name)
       ? `${preference.from} allows its own nodes only`
       : undefined) ??
     apartFrom(view, resource.metadata.name, name) ??
-    (resource.status?.attempts?.triedNodeNames?.includes(name) === true ? "it did not start here" : undefined)
+    (triedNodeNames.includes(name) ? failed : undefined)
   );
 }
 
@@ -146,7 +151,7 @@ function unusable(node: ClusterNode): string | undefined {
 
 /** Why HA does not recover the guest there. Its own node, while it is online, can send the data. */
 function lackOf(view: ClusterView, resource: HAResource, guest: Guest, node: string): string | undefined {
-  const missing = (guest.spec.volumes ?? []).find(({ storageName: storage }) => {
+  const missing = volumesOf(guest).find(({ storageName: storage }) => {
     const nodes = view.cluster.spec.storages?.find(({ name }) => name === storage)?.nodeNames;
     return nodes !== undefined && !nodes.includes(node);
   });

@@ -11,6 +11,7 @@ export class Guests {
   readonly #failedStarts = new Map<string, number>();
   readonly #failedMoves = new Map<string, number>();
   readonly #hung = new Set<string>();
+  readonly #panicked = new Set<string>();
   readonly #copies = new Map<string, number>();
   /** Guests that run on more than one host. */
   readonly onSeveral = new Set<string>();
@@ -74,8 +75,25 @@ export class Guests {
       return "hangs";
     }
     if (this.#fails(this.#failedStarts, id, model.start_failures, model, node)) return false;
+    this.#panicked.delete(`${id}@${node}`);
     this.setRunning(id, node, true);
     return true;
+  }
+
+  /** Virtual milliseconds from a start there to its panic. Undefined: it runs on. */
+  panicsAfter(id: string, node: string): number | undefined {
+    const { panics_after: seconds, only_on_node: only = node } = this.#model(id);
+    return seconds === undefined || only !== node ? undefined : seconds * 1000;
+  }
+
+  panic(id: string, node: string): void {
+    this.setRunning(id, node, false);
+    this.#panicked.add(`${id}@${node}`);
+  }
+
+  /** Its last run there ended with a panic. */
+  hasPanicked(id: string, node: string): boolean {
+    return this.#panicked.has(`${id}@${node}`);
   }
 
   stop(id: string, node: string): boolean {

@@ -93,7 +93,7 @@ const HARMLESS = new Set([
 ]);
 
 const FENCES = new Set(["node.self-fenced", "fence.acknowledged"]);
-const FAILURES = new Set(["start.fail", "stop.fail", "move.fail"]);
+const FAILURES = new Set(["start.fail", "run.fail", "stop.fail", "move.fail"]);
 
 export interface WatchedParts {
   readonly scenario: Scenario;

@@ -15,6 +15,8 @@ export interface FailureModel {
   readonly only_on_node?: string;
   /** The first start never ends (own scenarios). */
   readonly start_hangs?: boolean;
+  /** Its kernel panics so many seconds after each start (own scenarios). */
+  readonly panics_after?: number;
 }
 
 export interface ScenarioService {

@@ -1,7 +1,8 @@
 /** What the agent of a guest's node says of it in conditions. Pure. */
-import { type Finding, findCondition, type Guest, type GuestState } from "../../crds/index.ts";
+import { type Finding, findCondition, type Guest, type GuestState, type GuestStatus } from "../../crds/index.ts";
 import type { GuestFault } from "./driver.ts";
 import type { Health } from "./health.ts";
+import { CRASH_LOOP, ENABLED, UNIT_ENABLED, UNIT_FAILED, UNIT_IS_ALIAS } from "./unit-faults.ts";
 
 export interface GuestFacts extends Health {
   readonly node: string;
@@ -14,6 +15,22 @@ export interface GuestFacts extends Health {
   readonly startProblem?: GuestFault | undefined;
 }
 
+const FAULTS: ReadonlySet<string> = new Set([
+  ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost"],
+  ...[CRASH_LOOP, UNIT_IS_ALIAS],
+]);
+
+/** The fault that the new status shows, and the guest's present one does not. */
+export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault | undefined {
+  const [before, now] = [findCondition(guest, "Ready"), conditions?.find(({ type }) => type === "Ready")];
+  if (now === undefined) return undefined;
+  const { reason, message } = now;
+  if (FAULTS.has(reason)) return reason === before?.reason ? undefined : { reason, message };
+  return message.includes(ENABLED) && !before?.message.includes(ENABLED)
+    ? { reason: UNIT_ENABLED, message }
+    : undefined;
+}
+
 export function guestFindings(guest: Guest, facts: GuestFacts): Finding[] {
   return [ready(guest, facts), ...restartRequired(guest, facts)];
 }
@@ -22,20 +39,23 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
   const { node, state, conflict, details, notServing } = facts;
   const not = (reason: string, message: string): Finding => ({ type: "Ready", status: "False", reason, message });
   if (conflict !== undefined) return not("UnitTaken", conflict);
+  // These two change no reason: the one guest works, and the other is just stopped.
+  const isRemark = facts.fault?.reason === UNIT_ENABLED || facts.fault?.reason === UNIT_FAILED;
+  const [own, remark] = isRemark ? [undefined, `; ${facts.fault?.message}`] : [facts.fault, ""];
   if (state === "Running") {
     // A volume that does not grow leaves the guest working.
-    const fault = facts.fault ?? (details?.fault?.reason === NOT_GROWN ? undefined : details?.fault);
+    const fault = own ?? (details?.fault?.reason === NOT_GROWN ? undefined : details?.fault);
     if (fault !== undefined) return not(fault.reason, `on ${node}, ${fault.message}`);
     if (notServing !== undefined) return not("ProbeFailed", `runs on ${node}, but ${notServing}`);
-    return { type: "Ready", status: "True", reason: state, message: `runs on ${node}` };
+    return { type: "Ready", status: "True", reason: state, message: `runs on ${node}${remark}` };
   }
   if (state === "Stopped" && facts.startProblem !== undefined)
     return not(facts.startProblem.reason, `is not started on ${node}: ${facts.startProblem.message}`);
   // A failure counts only if it ended the guest's last run.
-  if (facts.fault !== undefined && guest.status?.lastNodeName === node)
-    return not(facts.fault.reason, `is ${state.toLowerCase()} on ${node}: ${facts.fault.message}`);
+  if (own !== undefined && guest.status?.lastNodeName === node)
+    return not(own.reason, `is ${state.toLowerCase()} on ${node}: ${own.message}`);
   const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
-  return not(state, `is ${state.toLowerCase()} on ${node}${more}`);
+  return not(state, `is ${state.toLowerCase()} on ${node}${more}${remark}`);
 }
 
 const NOT_GROWN = "VolumeNotGrown";

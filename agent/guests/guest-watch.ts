@@ -9,18 +9,20 @@ import {
   type GuestVolumeStatus,
   NOT_CONFIRMED,
   type RunningGuests,
+  STABLE_AFTER_MS,
   volumesOf,
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { guestFindings } from "./conditions.ts";
+import { guestFindings, newFault } from "./conditions.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
 import type { Guests } from "./guests.ts";
 import type { GuestHealth } from "./health.ts";
 import type { HostMemory } from "./memory.ts";
 import { StartRefused } from "./start-refused.ts";
+import { CRASH_LOOP } from "./unit-faults.ts";
 
 export interface GuestWatchOptions {
   readonly node: string;
@@ -36,6 +38,8 @@ export interface GuestWatchOptions {
   readonly renewedAt: () => number | undefined;
   /** A guest appeared on this host, or went. */
   readonly onChange: () => void;
+  /** A guest has a fault that it did not have before. */
+  readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
 
 /** An answer that is older than this does not count. */
@@ -75,6 +79,17 @@ export class GuestWatch {
     const state = this.#states.get(guest);
     if (state === "Unknown") return "unknown";
     return state !== undefined && state !== "Stopped";
+  }
+
+  /** For the failure policy of HA. Empty around a start, when the host's last answer may be about the run before. */
+  lastRun(guest: string): { failure?: string; isStable?: boolean } {
+    const told = this.#isFresh() && !this.#expected.has(guest) ? this.#told.get(guest) : undefined;
+    if (told === undefined) return {};
+    const { state, fault, startedAt } = told;
+    if (fault !== undefined && (state === "Stopped" || fault.reason === CRASH_LOOP))
+      return { failure: `${fault.reason}: ${fault.message}`.slice(0, 1000) };
+    const ranMs = state === "Running" && startedAt ? this.#options.clock.wallMs() - Date.parse(startedAt) : 0;
+    return ranMs >= STABLE_AFTER_MS ? { isStable: true } : {};
   }
 
   #isFresh(): boolean {
@@ -213,6 +228,8 @@ export class GuestWatch {
       try {
         await this.#write(guest, status);
         this.#written.set(guest.metadata.name, text);
+        const fault = newFault(guest, status);
+        if (fault !== undefined) this.#options.onFault?.(guest, fault);
       } catch (error) {
         log.warn(
           { guest: guest.metadata.name, reason: classify(error).reason },

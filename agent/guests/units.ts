@@ -4,7 +4,19 @@ import type { GuestKey } from "./driver.ts";
 import { guestOfUnit } from "./names.ts";
 
 const TIMEOUT_MS = 30_000;
-const PROPERTIES = ["Id", "LoadState", "ActiveState", "MainPID", "Result", "ExecMainStatus", "ActiveEnterTimestamp"];
+const PROPERTIES = [
+  "Id",
+  "LoadState",
+  "ActiveState",
+  "MainPID",
+  "Result",
+  "ExecMainStatus",
+  "ActiveEnterTimestamp",
+  "Names",
+  "SubState",
+  "NRestarts",
+  "UnitFileState",
+];
 const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
 
 /** What systemd says of a unit. */
@@ -17,6 +29,12 @@ export interface UnitStatus {
   readonly result: string;
   /** When it became active; RFC 3339, whole seconds. */
   readonly startedAt?: string;
+  /** The unit's real name, if it was asked for by an alias. */
+  readonly aliasOf?: string;
+  /** Systemd starts it at boot. */
+  readonly isEnabled?: true;
+  /** It has failed, and systemd waits to start it again. The number differs for each such failure. */
+  readonly failedRun?: number;
 }
 
 export interface TransientUnit {
@@ -126,13 +144,19 @@ export class HostUnits {
 function statusOf(value: Map<string, string> | undefined, unit: string): UnitStatus | undefined {
   if (value === undefined) return undefined;
   const active = value.get("ActiveState");
-  if (active === undefined || value.get("Id") !== unit) return undefined;
+  const id = value.get("Id");
+  if (active === undefined || id === undefined) return undefined;
+  if (id !== unit && !value.get("Names")?.split(" ").includes(unit)) return undefined;
+  const hasFailed = value.get("SubState") === "auto-restart" && value.get("Result") !== "success";
   const since = /^@([0-9]+)/.exec(value.get("ActiveEnterTimestamp") ?? "")?.[1];
   return {
     active: KNOWN.find((known) => known === active) ?? "other",
     loaded: value.get("LoadState") !== "not-found",
     mainPid: Number(value.get("MainPID") ?? 0),
     result: `${value.get("Result")} ${value.get("ExecMainStatus")}`,
+    ...(id === unit ? {} : { aliasOf: id }),
+    ...(value.get("UnitFileState") === "enabled" ? { isEnabled: true } : {}),
+    ...(hasFailed ? { failedRun: Number(value.get("NRestarts") ?? 0) } : {}),
     ...(since === undefined ? {} : { startedAt: new Date(Number(since) * 1000).toISOString().replace(".000Z", "Z") }),
   };
 }

@@ -22,6 +22,7 @@ export function guestsHere(
   objects: ReadonlyMap<string, Guest>,
   running: RunningHere,
   unitsHere: readonly string[],
+  lastRun: (guest: string) => Pick<LrmGuestView, "failure" | "isStable"> = () => ({}),
 ): GuestsHere {
   const guests: Record<string, LrmGuestView> = {};
   const places = new Map<string, string | undefined>();
@@ -52,6 +53,7 @@ export function guestsHere(
       ...(resource.spec.recoveryPriority === 0 ? {} : { priority: resource.spec.recoveryPriority }),
       owner: objects.get(name)?.status?.nodeName ?? "",
       running: running(name),
+      ...lastRun(name),
       canMoveLive: false,
       ...(lock === undefined ? {} : { lock }),
     };

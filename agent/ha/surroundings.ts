@@ -52,6 +52,7 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
       new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
       running,
       guests.here(),
+      (name) => guests.lastRun(name),
     ),
     ...(caches.continues() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
     disarmed:

@@ -73,9 +73,15 @@ export class WorkTable {
   }
 
   async #run(guest: string, uid: string, task: Parameters<WorkTable["begin"]>[2]): Promise<void> {
-    const end = (outcome: Outcome, message?: string) => {
+    const end = (outcome: Outcome, message?: string, more: Pick<LrmWork, "isRoutine"> = {}) => {
       this.#moves.delete(guest);
-      this.#entries.set(guest, { uid, action: task.action, outcome, ...(message === undefined ? {} : { message }) });
+      this.#entries.set(guest, {
+        uid,
+        action: task.action,
+        outcome,
+        ...(message === undefined ? {} : { message }),
+        ...more,
+      });
       this.#log.info({ guest, uid, action: task.action, outcome, message }, `${task.action} ended`);
       this.#onEnd();
     };
@@ -90,8 +96,14 @@ export class WorkTable {
       } catch (error) {
         const failure = classify(error);
         if (error instanceof StartRefused)
-          return end("TryAgain", `${failure.reason}: ${failure.message}`.slice(0, 1000));
-        const passes = failure.class === "transient" && this.#clock.elapsedMs() < giveUpAt;
+          return end(
+            "TryAgain",
+            `${failure.reason}: ${failure.message}`.slice(0, 1000),
+            isRoutine(error) ? { isRoutine: true } : {},
+          );
+        // After a boot, the host's network may come up later than the agent.
+        const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
+        const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
         if (!passes || signal.aborted) return end("Failed", `${failure.reason}: ${failure.message}`.slice(0, 1000));
         this.#log.info({ guest, uid, reason: failure.reason }, `${task.action} is tried again: ${failure.message}`);
         await this.#clock.sleep(RETRY_MS, signal).catch(() => undefined);
@@ -106,4 +118,9 @@ export class WorkTable {
     const how = task.timeoutSeconds === undefined ? {} : { timeoutSeconds: task.timeoutSeconds };
     return this.#operations.stop(guest, how, signal);
   }
+}
+
+/** An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the cause. */
+function isRoutine({ reason, cause }: StartRefused): boolean {
+  return reason === "GuestChanged" || (reason === "ImageNotReady" && cause === undefined);
 }

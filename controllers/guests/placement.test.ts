@@ -111,3 +111,24 @@ describe("a new guest", () => {
       );
   });
 });
+
+test("a new machine gets only a node that can start it", () => {
+  const machines = { architecture: "x86_64", emulator: "qemu-system-x86_64", firmware: ["BIOS", "UEFI"], tpm: true };
+  const all = { ...machines, bridges: ["br0"], machineTypes: ["pc-q35-9.2"], cpuModels: ["Nehalem"] };
+  const on = (offer: object | undefined, machine: object, hardware?: object) => {
+    const spec = { service: undefined, machine: { driver: "QEMU", ...machine } };
+    const subject = { ...guest("vm", spec), status: { hardware } } as Guest;
+    return place(subject, { nodes: [node("n1", {}, { machines: offer })] });
+  };
+  const lan = { networks: [{ name: "lan", bridge: "br0" }] };
+  assert.equal(on(all, { ...lan, firmware: "UEFI", tpm: "Enabled", cpuModel: "Nehalem" }), "n1");
+  assert.match(on({ architecture: "x86_64" }, {}), /^NoNodeFits: "n1" has no QEMU/);
+  assert.match(on(all, { firmware: "UEFI", secureBoot: "Enabled" }), /no SecureBoot firmware/);
+  assert.match(on({ ...all, tpm: false }, { tpm: "Enabled" }), /no swtpm/);
+  assert.match(on(machines, lan), /no bridge br0/);
+  assert.match(on(all, { machineType: "pc-q35-10.0" }), /no machine type/);
+  assert.match(on(all, {}, { cpuModel: "EPYC" }), /cannot run CPU model EPYC/);
+  assert.equal(on(all, { cpuModel: "host" }, { cpuModel: "EPYC" }), "n1", "the spec goes before the record");
+  assert.equal(on(undefined, lan), "n1");
+  assert.match(on(undefined, { firmware: "UEFI" }), /machine.firmware needs; upgrade its agent/);
+});

@@ -12,6 +12,7 @@ import {
   type ResolvedRule,
   resolveGroup,
   resolveRule,
+  whyNotStartable,
 } from "../../crds/index.ts";
 import { lowest } from "../ranking.ts";
 
@@ -112,7 +113,7 @@ function obstacleAt(
     if (storage === undefined || storage.nodeNames?.includes(name) === false)
       return `has no storage "${storageName}" (Cluster.spec.storages)`;
   }
-  return undefined;
+  return whyNotStartable(guest, { status });
 }
 
 /** The smaller comes first, at the first difference. */

@@ -209,7 +209,7 @@ export class ClusterCrm {
     await this.#tryAll(fences.writes, signal);
     this.#keep(before, result);
     this.#metrics.step(result, view, now, (node) => this.#watch.observer.lastMemberAt(node));
-    this.#metrics.show(objects.resources);
+    this.#metrics.show(objects.resources, objects.guests);
     for (const event of [...result.events, ...fences.events]) tellEvent(event, objects, this.#options);
 
     const moment = { elapsedMs: now, wallMs };

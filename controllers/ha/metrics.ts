@@ -1,4 +1,4 @@
-import { findCondition, type HAResource } from "../../crds/index.ts";
+import { findCondition, type Guest, type HAResource } from "../../crds/index.ts";
 import { counter, gauge, histogram } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { FRESH } from "./data-loss.ts";
@@ -41,7 +41,8 @@ export class CrmMetrics {
   }
 
   /** Their conditions are read at a scrape. */
-  show(resources: readonly HAResource[]): void {
+  show(resources: readonly HAResource[], guests: readonly Guest[] = []): void {
+    shownGuests.set(this.#namespace, guests);
     shownResources.set(this.#namespace, resources);
   }
 
@@ -49,6 +50,7 @@ export class CrmMetrics {
   forget(): void {
     shown.delete(this.#namespace);
     shownResources.delete(this.#namespace);
+    shownGuests.delete(this.#namespace);
     this.#recoveries.clear();
     this.#stranded.clear();
   }
@@ -123,6 +125,7 @@ interface Shown {
 /** What each cluster was like after the last step, for the gauges. */
 const shown = new Map<string, Shown>();
 const shownResources = new Map<string, readonly HAResource[]>();
+const shownGuests = new Map<string, readonly Guest[]>();
 
 const stateChanges = counter("quorate_ha_guest_state_changes_total", "Changes of state of guests under HA.", [
   "namespace",
@@ -187,6 +190,20 @@ gauge(
       for (const resource of resources) {
         const fresh = findCondition(resource, FRESH);
         if (fresh?.status === "False") g.set({ namespace, guest: resource.metadata.name, reason: fresh.reason }, 1);
+      }
+  },
+);
+gauge(
+  "quorate_guest_not_ready",
+  "1 for each guest that has a process, and whose condition Ready is False.",
+  ["namespace", "guest", "reason"],
+  (g) => {
+    g.reset();
+    for (const [namespace, guests] of shownGuests)
+      for (const guest of guests) {
+        const ready = findCondition(guest, "Ready");
+        if (ready?.status === "False" && (guest.status?.state === "Running" || guest.status?.state === "Starting"))
+          g.set({ namespace, guest: guest.metadata.name, reason: ready.reason }, 1);
       }
   },
 );

@@ -1,5 +1,5 @@
 /** How far a Migration is, why it waits or failed, and what a person can do. Pure. */
-import type { HAResource, Migration, MigrationStatus } from "../../crds/index.ts";
+import { type HAResource, type Migration, type MigrationStatus, whyNotStartable } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
@@ -58,13 +58,18 @@ export function objection({ spec }: Migration, objects: ClusterObjects): Migrati
       "LiveUnavailable",
       `this version moves no guest while it runs, and "${guest}" was left alone. If it may be stopped for the move, migrate again with mode: Relocate, or with onLiveUnavailable: Relocate`,
     );
-  if (!guests.some(({ metadata }) => metadata.name === guest))
+  const moved = guests.find(({ metadata }) => metadata.name === guest);
+  if (moved === undefined)
     return failed("GuestNotFound", `there is no Guest "${guest}" in this namespace; kubectl get guests shows all`);
-  if (!nodes.some(({ metadata }) => metadata.name === target))
+  const node = nodes.find(({ metadata }) => metadata.name === target);
+  if (node === undefined)
     return failed(
       "TargetNotFound",
       `there is no ClusterNode "${target}" in this namespace; kubectl get clusternodes shows all`,
     );
+  const unfit = moved.status?.nodeName === target ? undefined : whyNotStartable(moved, node);
+  if (unfit !== undefined)
+    return failed("TargetCannotStart", `"${guest}" was left alone: "${target}" ${unfit}. Then migrate again`);
   const resource = resourceOf(guest, objects);
   if (resource === undefined ? force !== undefined : resource.spec.state !== "Ignored") return undefined;
   const how =

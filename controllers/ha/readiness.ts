@@ -38,6 +38,7 @@ export function sightOf(
   const { preference } = rulesOf(view).compiled;
   const mayTake = (guest: string) => (node: string) => {
     const { strict, nodes = {} } = preference.get(guest) ?? {};
+    if (named(view.guests, guest)?.unfitNodes?.includes(node)) return false;
     return takesGuests(view, node) && (strict !== true || named(nodes, node) !== undefined);
   };
   return (name, node) => {

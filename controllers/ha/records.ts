@@ -39,6 +39,7 @@ export function guestRecordOf(
     },
     triedNodes: status.attempts?.triedNodeNames ?? [],
     relocations: status.attempts?.relocations ?? 0,
+    ...(status.attempts?.crashed === true ? { crashed: true } : {}),
     ...(status.homeNodeName === undefined ? {} : { home: status.homeNodeName }),
     ...(status.guarded === undefined ? {} : { guarded: status.guarded }),
     ...(resource.metadata.uid === undefined ? {} : { uid: resource.metadata.uid }),
@@ -140,7 +141,11 @@ export function guestStatus(
       ...(record.command.stopTimeoutSeconds === undefined ? {} : { timeoutSeconds: record.command.stopTimeoutSeconds }),
       ...(record.command.request === undefined ? {} : { migrationUid: record.command.request }),
     },
-    attempts: { relocations: record.relocations, triedNodeNames: [...record.triedNodes] },
+    attempts: {
+      relocations: record.relocations,
+      triedNodeNames: [...record.triedNodes],
+      ...(record.crashed && { crashed: true }),
+    },
     ...(failover === undefined ? {} : { lastFailover: failover }),
     conditions: conditionsOf(
       [
@@ -169,14 +174,14 @@ export function readyOf(resource: HAResource, record: GuestRecord, sight: GuestS
 /** What failed, and what the user has to do. */
 function givenUp(
   { metadata, status }: HAResource,
-  { triedNodes, node }: GuestRecord,
+  { triedNodes, node, crashed }: GuestRecord,
   owner: string | undefined,
   runsOn: readonly string[],
 ): { reason: string; message: string } {
   const { name, namespace = "" } = metadata;
   const what =
     triedNodes.length > 0
-      ? `"${name}" did not start on ${[...new Set(triedNodes)].join(", ")}`
+      ? `"${name}" ${crashed ? "kept failing" : "did not start"} on ${[...new Set(triedNodes)].join(", ")}`
       : `a command for "${name}" failed on ${node}`;
   const { result } = status ?? {};
   const last =

@@ -9,6 +9,8 @@ import {
   nobodyStays,
   resolveGroup,
   resolveRule,
+  STABLE_AFTER_MS,
+  whyNotStartable,
 } from "../../crds/index.ts";
 import { leaseHolder } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -160,11 +162,24 @@ function guestViews(
     const view = {
       ...guestView(resource, guest, guest.status.nodeName, spentResults?.get(name)),
       ...dataOf(resource, guest, jobs.get(name) ?? [], places),
+      ...stability(resource, guest, wallMs),
+      ...unfitNodes(guest, objects.nodes),
       ...(load === undefined ? {} : { measured: load }),
     };
     views[name] = runsOn === undefined ? view : { ...view, runsOn };
   }
   return views;
+}
+
+function stability(resource: HAResource, { status }: Guest, wallMs: number): Pick<GuestView, "isStable"> {
+  if (resource.status?.attempts?.crashed !== true || status?.state !== "Running") return {};
+  const ranMs = wallMs - Date.parse(status.startTime ?? "");
+  return { isStable: status.lastNodeName === status.nodeName && ranMs >= STABLE_AFTER_MS };
+}
+
+function unfitNodes(guest: Guest, nodes: readonly ClusterNode[]): Pick<GuestView, "unfitNodes"> {
+  const unfit = nodes.filter((node) => whyNotStartable(guest, node) !== undefined);
+  return unfit.length === 0 ? {} : { unfitNodes: unfit.map(({ metadata }) => metadata.name) };
 }
 
 type Load = NonNullable<GuestView["measured"]>;

@@ -1,4 +1,13 @@
-import { CLUSTER_UID, CLUSTERS, hadDisks, isAdopted, MANAGERS, STORAGE_IN_USE, theCluster } from "../../crds/index.ts";
+import {
+  CLUSTER_UID,
+  CLUSTERS,
+  hadDisks,
+  isAdopted,
+  MANAGERS,
+  STORAGE_IN_USE,
+  theCluster,
+  volumesOf,
+} from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
@@ -13,7 +22,9 @@ export function storagesController(): Controller<never, Record<never, never>> {
       configMaps: true,
       guests: (guest) => {
         if (guest === undefined || !hadDisks(guest)) return "";
-        return (guest.spec.volumes ?? []).map(({ storageName }) => storageName).join();
+        return volumesOf(guest)
+          .map(({ storageName }) => storageName)
+          .join();
       },
     },
     gather: {},

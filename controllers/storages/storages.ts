@@ -7,6 +7,7 @@ import {
   type Guest,
   STORAGE_IN_USE,
   type StorageInUse,
+  volumesOf,
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
 
@@ -41,11 +42,11 @@ export function storagesStatus(
 /** By name of the storage, the oldest guests with a volume there. */
 function usersOf(guests: readonly Guest[]): Map<string, string[]> {
   const users = new Map<string, string[]>();
-  for (const { metadata, spec } of guests.toSorted(byAge)) {
-    for (const storage of new Set((spec.volumes ?? []).map(({ storageName }) => storageName))) {
+  for (const guest of guests.toSorted(byAge)) {
+    for (const storage of new Set(volumesOf(guest).map(({ storageName }) => storageName))) {
       const names = users.get(storage) ?? [];
       users.set(storage, names);
-      if (names.length < NAMED_GUESTS) names.push(metadata.name);
+      if (names.length < NAMED_GUESTS) names.push(guest.metadata.name);
     }
   }
   return users;

@@ -15,6 +15,7 @@ const START_MS = 1000;
 const STOP_MS = 1000;
 /** A start that hangs is given up after this. */
 const START_LIMIT_MS = 60_000;
+const PANICKED = { reason: "Panicked", message: "its kernel panicked, as the scenario says" };
 
 export interface GuestUnitsParts {
   readonly guests: Guests;
@@ -42,7 +43,7 @@ export class GuestUnits implements GuestDriver {
     const { guests: all, node, agent } = this.#parts;
     return guests.map(({ name }) => {
       const since = all.startedAt(name, node);
-      if (since === undefined) return { state: "Stopped" };
+      if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
       return { state: "Running", startedAt: rfc3339(agent.wallMs() - (agent.time.now - since)) };
     });
   }
@@ -60,8 +61,13 @@ export class GuestUnits implements GuestDriver {
     await machine.sleep(START_MS);
     const started = guests.start(name, node);
     if (started === "hangs") await machine.sleep(START_LIMIT_MS);
-    if (started === true) onStarted(name);
-    else throw new QuorateError("StartFailed", `${name} does not start, as the scenario says`);
+    if (started !== true) throw new QuorateError("StartFailed", `${name} does not start, as the scenario says`);
+    onStarted(name);
+    const [since, panicsAfter] = [guests.startedAt(name, node), guests.panicsAfter(name, node)];
+    if (panicsAfter === undefined) return;
+    void machine.sleep(panicsAfter).then(() => {
+      if (guests.startedAt(name, node) === since) guests.panic(name, node);
+    });
   }
 
   async #stop(name: string): Promise<void> {

@@ -214,3 +214,30 @@ test("only the name of a service is taken, and only a driver of this host", asyn
   await assert.rejects(guests.start({ ...web, driver: "Other" }, { disks: [] }), { reason: "InvalidDefinition" });
   assert.deepEqual(host.commands, []);
 });
+
+test("a unit that fails three times while systemd restarts it is in a crash loop, until it is started anew", async () => {
+  const { host, guests } = on("");
+  using _ = host;
+  const faultAt = async (show: string) => {
+    host.on(["systemctl", "show"], show);
+    return (await stateOf(guests, web)).fault?.reason;
+  };
+  const waiting = (restarts: number) => `${shown("activating")}SubState=auto-restart\nNRestarts=${restarts}\n`;
+  for (const restarts of [0, 1, 2, 3])
+    assert.equal(await faultAt(waiting(restarts).replace("exit-code", "success")), undefined);
+  for (const restarts of [4, 4, 4, 5]) assert.equal(await faultAt(waiting(restarts)), undefined);
+  assert.equal(await faultAt(waiting(6)), "CrashLoop");
+  assert.equal(await faultAt(shown("active")), undefined);
+  assert.equal(await faultAt(shown("inactive")), "CrashLoop");
+  await guests.start(web, { disks: [] });
+  assert.equal(await faultAt(shown("inactive")), undefined);
+  assert.equal(await faultAt(shown("failed")), "UnitFailed");
+  assert.equal(await faultAt(`${shown("active")}UnitFileState=enabled\n`), "UnitEnabled");
+});
+
+test("an alias has the state of its unit, and its start fails with the real name", async () => {
+  const { host, guests } = on("Id=real.service\nNames=real.service web@1.service\nActiveState=inactive\n");
+  using _ = host;
+  assert.equal((await stateOf(guests, web)).state, "Stopped");
+  await assert.rejects(guests.start(web, { disks: [] }), /set spec.service.unit to real.service/);
+});

@@ -1,9 +1,20 @@
 import type { Guest } from "../../../crds/index.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { GuestDriver, GuestProcess, GuestStatus, StartOptions, StopOptions, Suspects } from "../driver.ts";
+import type {
+  GuestDriver,
+  GuestFault,
+  GuestProcess,
+  GuestStatus,
+  StartOptions,
+  StopOptions,
+  Suspects,
+} from "../driver.ts";
 import { invalid } from "../names.ts";
+import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
+import { CrashLoops } from "./crash-loops.ts";
 import { serviceProcess } from "./shape.ts";
 
 /**
@@ -16,6 +27,7 @@ const OTHER_STATES = { activating: "Starting", deactivating: "Stopping", other: 
 
 export interface ServiceOptions {
   readonly host: Host;
+  readonly clock?: Clock;
   /** The name of the Guest that owns this unit. Undefined when no other Guest claims it. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
@@ -24,6 +36,7 @@ export interface ServiceOptions {
 export class ServiceDriver implements GuestDriver {
   readonly #host: Host;
   readonly #units: HostUnits;
+  readonly #loops: CrashLoops;
   readonly #ownerOfUnit: (unit: string) => string | undefined;
   /** The content of the marks that this agent wrote, by unit. */
   readonly #marked = new Map<string, string>();
@@ -31,7 +44,8 @@ export class ServiceDriver implements GuestDriver {
   readonly name = "Service";
   readonly stopsWithHost = true;
 
-  constructor({ host, ownerOfUnit }: ServiceOptions) {
+  constructor({ host, ownerOfUnit, clock = systemClock }: ServiceOptions) {
+    this.#loops = new CrashLoops(clock);
     this.#host = host;
     this.#ownerOfUnit = ownerOfUnit ?? (() => undefined);
     this.#units = new HostUnits(host);
@@ -96,13 +110,16 @@ export class ServiceDriver implements GuestDriver {
     const unit = serviceUnit(guest);
     const owner = this.#owner(guest);
     if (owner !== undefined) throw new QuorateError("UnitTaken", unitTaken(unit, owner, guest.name));
-    if (!(await this.#units.status(unit)).loaded) {
+    const { loaded, aliasOf } = await this.#units.status(unit);
+    if (aliasOf !== undefined) throw new QuorateError("StartFailed", isAlias(unit, aliasOf).message);
+    if (!loaded) {
       throw new QuorateError(
         "StartFailed",
         `unit ${unit} of guest "${guest.name}" is not on this host; install it on every node`,
       );
     }
     await launch?.();
+    this.#loops.forget(unit);
     await this.#mark(guest);
     await this.#units.change("start", unit, START_WITHIN_MS).catch((error: unknown) => {
       throw new QuorateError("StartFailed", classify(error).message, { cause: error });
@@ -137,6 +154,12 @@ export class ServiceDriver implements GuestDriver {
   async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
     const unit = guest.unit;
     if (told === undefined) return { state: "Unknown", message: `systemd of this host does not say how ${unit} is` };
+    const fault = this.#loops.see(unit, told) ?? faultOf(unit, told);
+    return { ...(await this.#plainState(guest, told)), ...(fault && { fault }) };
+  }
+
+  async #plainState(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
+    const { unit } = guest;
     const { active, loaded, result, mainPid, startedAt } = told;
     if (!loaded) return { state: "Stopped", message: `unit ${unit} is not on this host` };
     if (active === "failed") return { state: "Stopped", message: `${unit} ended: ${result}` };
@@ -158,6 +181,19 @@ export class ServiceDriver implements GuestDriver {
     await this.#host.writeFileAtomic(`${MARKS}/${unit}`, whose, { mode: 0o600 });
     this.#marked.set(unit, whose);
   }
+}
+
+function faultOf(unit: string, { active, aliasOf, isEnabled, result }: UnitStatus): GuestFault | undefined {
+  if (active === "failed")
+    return { reason: UNIT_FAILED, message: `${unit} ended with ${result}; see journalctl -u ${unit}` };
+  if (active !== "active") return undefined;
+  if (aliasOf !== undefined) return isAlias(unit, aliasOf);
+  return isEnabled ? unitEnabled(unit) : undefined;
+}
+
+/** Under two names, two Guests could have one unit. */
+function isAlias(unit: string, real: string): GuestFault {
+  return { reason: UNIT_IS_ALIAS, message: `${unit} is an alias of ${real}; set spec.service.unit to ${real}` };
 }
 
 /** A unit that systemd does not report may still run. */

@@ -106,9 +106,12 @@ function tellOfError({ id, guest }: Case): Change {
   return { events: [lrmEvent("notify.error-state", id, {})], ended: { guest: id, uid, outcome: "TryAgain" } };
 }
 
-function keepRunning({ id, guest }: Case, world: World, ended: Outcome | undefined): Change | undefined {
+function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Change | undefined {
+  const { id, guest } = asked;
   const { running, command } = guest;
   const { watchdog } = world.view;
+  // Systemd would restart it for ever. It counts as crashed when it has stopped.
+  if (running === true && guest.failure !== undefined && guest.lock === undefined) return stop(asked);
   // The answer means that the guest is guarded here. So it is sent only when the watchdog is armed.
   if (running === true) return ended === undefined && watchdog.armed ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;

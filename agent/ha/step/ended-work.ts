@@ -40,8 +40,10 @@ function endStart(work: Ended, world: World): Change {
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
   }
   // The guest may not be started at present. This is neither an answer to the command nor a failed try. The next round asks again.
-  if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer)
-    return { events: [lrmEvent("start.refused", guest, { ...said(work), repeats: true })] };
+  if (outcome === "TryAgain" && world.policy.refusalIsNoAnswer) {
+    const refused = lrmEvent("start.refused", guest, { ...said(work), repeats: true });
+    return { events: [work.isRoutine ? { ...refused, level: "info" } : refused] };
+  }
   if (outcome !== "Failed") return answerOf(work, world);
   const failed = lrmEvent("start.fail", guest, said(work));
   const count = (named(world.state.startRetries, guest) ?? 0) + 1;

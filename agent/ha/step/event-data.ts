@@ -15,6 +15,8 @@ export interface EventData {
   "start.refused": Ended;
   "start.retry-here": { readonly n: number };
   "start.give-up": { readonly retries: number };
+  "run.fail": Ended;
+  "run.give-up": { readonly retries: number };
   "stop.begin": { readonly timeout?: number };
   "stop.ok": Ended;
   "stop.fail": Ended;

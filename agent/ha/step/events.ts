@@ -42,6 +42,13 @@ const EVENTS: {
     level: "err",
     message: (s, d) => `${s} did not start here after ${d.retries} retries`,
   },
+  "run.fail": { class: "action", reason: "GuestFailed", level: "warning", message: (s, d) => `${s} failed${why(d)}` },
+  "run.give-up": {
+    class: "action",
+    reason: "StartGivenUp",
+    level: "err",
+    message: (s, d) => `${s} keeps failing here after ${d.retries} restarts`,
+  },
   "stop.begin": { class: "action", reason: "Stopping", message: (s) => `stopping ${s}` },
   "stop.ok": { class: "action", reason: "Stopped", message: (s) => `${s} is stopped` },
   "stop.fail": {

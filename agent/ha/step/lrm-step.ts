@@ -15,6 +15,7 @@ import { named } from "../../../lib/named.ts";
 import { followBootOrder, noteServedMigrations, startWithoutHa } from "./boot.ts";
 import type { Change } from "./change.ts";
 import { beginWork, giveUpMoves } from "./commands.ts";
+import { countCrashes } from "./crashes.ts";
 import { Draft } from "./draft.ts";
 import { takeEndedWork } from "./ended-work.ts";
 import { giveGuestsUp } from "./isolation.ts";
@@ -53,6 +54,7 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   planShutdown,
   holdLease,
   takeEndedWork,
+  countCrashes,
   countIdleRounds,
   giveUpMoves,
   giveGuestsUp,

@@ -26,6 +26,10 @@ export interface LrmGuestView {
   readonly owner: string;
   /** Whether it runs on this node, as the driver says now. "unknown" counts as running wherever that is safer. */
   readonly running: boolean | "unknown";
+  /** The failure that ended its last run. While it runs: it is in a crash loop, and has to be stopped. */
+  readonly failure?: string;
+  /** It has run for so long that earlier crashes do not count. */
+  readonly isStable?: boolean;
   /** The driver can move it live while it runs. */
   readonly canMoveLive: boolean;
   /** A lock on the guest (`backup`, `create` …) blocks start, stop and move. */
@@ -66,6 +70,17 @@ export interface LrmWork {
   /** Absent: still running. */
   readonly outcome?: Outcome;
   readonly message?: string;
+  /** Of a refused start: nothing is wrong, it only has to wait. */
+  readonly isRoutine?: boolean;
+}
+
+/** The runs of a guest under one start command. */
+export interface LrmRuns {
+  readonly uid: string;
+  /** Since it was last stable. */
+  readonly crashes: number;
+  /** A run has begun whose failure is not counted yet. */
+  readonly isOpen: boolean;
 }
 
 export type ReportedMode = LrmMode | "Restart" | "Shutdown" | "Disarmed";
@@ -142,6 +157,8 @@ export interface LrmState {
   readonly done: Readonly<Record<string, { readonly uid: string; readonly outcome: Outcome }>>;
   /** Failed starts on this node since the last success. */
   readonly startRetries: Readonly<Record<string, number>>;
+  /** By guest. Absent: none. */
+  readonly runs?: Readonly<Record<string, LrmRuns>>;
   readonly idleRounds: number;
   readonly lastRoundAt: Milliseconds;
   /** Since when the agent tries to arm the watchdog. Absent while it is armed. */

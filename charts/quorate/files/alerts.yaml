@@ -78,6 +78,14 @@ groups:
         annotations:
           summary: HA gave up a guest of {{ $labels.namespace }}
           description: The condition Error of its HAResource says why, and the way out.
+      - alert: QuorateGuestNotReady
+        expr: max by (namespace, guest) (quorate_guest_not_ready) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Guest {{ $labels.guest }} of {{ $labels.namespace }} runs, but does not work
+          description: >-
+            Its condition Ready says why: kubectl describe guest {{ $labels.guest }} -n {{ $labels.namespace }}.
       - alert: QuorateNoFreshCopy
         expr: max by (namespace, guest) (quorate_ha_guest_without_fresh_copy) > 0
         for: 15m

@@ -74,3 +74,22 @@ describe("a guest whose node is online", () => {
     assert.equal(after({ dataTimes: { n1: minute, n2: 0, n3: minute }, result, running: false }, online).target, "n3");
   });
 });
+
+describe("a node that cannot start a guest", () => {
+  const online = { nodes: { n1: node() } };
+
+  it("does not get it in a recovery", () => {
+    assert.equal(after({ group: "g", unfitNodes: ["n2"] }).node, "n3");
+    assert.equal(after({ unfitNodes: ["n2", "n3"] }).state, "Recovery");
+  });
+
+  it("does not get it by a failback, and keeps it if it has it", () => {
+    assert.equal(after({ group: "g", unfitNodes: ["n2"] }, online).target, "n3");
+    assert.equal(after({ group: "g", unfitNodes: ["n1", "n2", "n3"] }, online).state, "Started");
+  });
+
+  it("is also one where it has just crashed", () => {
+    const record = { crashed: true, triedNodes: ["n2", "n3"] } as const;
+    assert.equal(after({ group: "g" }, { ...online, record }).state, "Started");
+  });
+});

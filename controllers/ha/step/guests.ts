@@ -3,7 +3,7 @@
  * has rules. They are asked in order, and the first that has something to say decides.
  */
 import { named } from "../../../lib/named.ts";
-import { onAnswer } from "./answers.ts";
+import { isDone, onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
@@ -30,6 +30,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     giveUpBoundElsewhere,
     waitWhileOnlyElsewhere,
     onAnswer(startEnded),
+    forgetCrashes,
     stayWhileDisarmed,
     markHome,
     moveWhereItBelongs,
@@ -107,10 +108,17 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   const { node, triedNodes: tried } = record;
   if (outcome === "Failed") return startElsewhere(guest, world);
   if (outcome === "WrongNode") return fail(guest, { what: "start", reason: "wrong-node" });
-  if (outcome !== "Ok") return undefined;
+  if (outcome !== "Ok" || record.crashed) return undefined;
   if (tried.length === 0) return record.balanceBackoff && { record: { balanceBackoff: undefined }, goesOn: true };
   const events = [haEvent("guest.start-ok-after-failures", id, { node, tried })];
   return { events, record: { triedNodes: [], relocations: 0 }, goesOn: true };
+}
+
+/** After crashes, a start alone is no success. Otherwise the guest would go from node to node for ever. */
+function forgetCrashes({ id, record, view }: Case): Change | undefined {
+  if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
+  const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
+  return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, goesOn: true };
 }
 
 /** Nothing is moved while HA is disarmed. */
@@ -148,5 +156,5 @@ function leaveWithoutRunning(guest: Case, world: World): Change | undefined {
 function leaveErrorWhenDisabled({ view }: Case): Change | undefined {
   if (view.requested !== "Disabled") return undefined;
   // In Error its agent had no duties for it. The watchdog may have been closed while the guest runs.
-  return { to: "Stopped", record: { triedNodes: [], relocations: 0, guarded: false } };
+  return { to: "Stopped", record: { triedNodes: [], relocations: 0, crashed: undefined, guarded: false } };
 }

@@ -1,6 +1,6 @@
 /** Moves of a guest: chosen by the rules of placement, carried out by its agent, tried again after a pause. */
 import { named } from "../../../lib/named.ts";
-import { answerOf } from "./answers.ts";
+import { answerOf, isDone } from "./answers.ts";
 import { type Change, type RecordFields, WAIT } from "./change.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail } from "./guest-case.ts";
@@ -118,7 +118,9 @@ export function startElsewhere(guest: Case, world: World): Change {
   const isFirst = record.triedNodes.length === 0;
   const balanceBackoff =
     world.policy.pausesAfterFailure && isFirst ? nextBalance(record, world) : record.balanceBackoff;
-  const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff };
+  // Its agent had answered the same command with Ok before.
+  const crashed = isDone(record) ? { crashed: true as const } : {};
+  const tried = { triedNodes, relocations: triedNodes.length, balanceBackoff, ...crashed };
   if (triedNodes.length > view.maxRelocations) {
     const givenUp = haEvent("guest.start-failed", id, { next: "error", tried: triedNodes }, "err");
     return { events: [givenUp], to: "Error", record: tried };

@@ -70,7 +70,14 @@ export function onlineClasses(id: string, record: GuestRecord, purpose: Purpose,
   const hasDisks = (node: string) => times === undefined || (named(times, node) ?? -1) >= least;
   // A node whose watchdog cannot be armed, or that lost a storage, keeps the guests that run there, and gets no others.
   const keeps = (node: string) => purpose === "stay" && node === record.node;
-  const placeable = world.placeable.filter((node) => keeps(node) || (canGuard(world, node) && hasDisks(node)));
+  // A failback does not undo the move after a crash.
+  const crashedOn = record.crashed && (purpose === "stay" || purpose === "start") ? record.triedNodes : [];
+  const unfit = named(world.view.guests, id)?.unfitNodes ?? [];
+  // Its own node has its newest data, and what it lacks may come a moment after a boot. Only a failed start takes the guest from there.
+  const fits = (node: string) => node === record.node || !(unfit.includes(node) || crashedOn.includes(node));
+  const placeable = world.placeable.filter(
+    (node) => keeps(node) || (canGuard(world, node) && hasDisks(node) && fits(node)),
+  );
   const preference = world.rules.preference.get(id);
   if (!preference) return placeable.length === 0 ? [] : [{ priority: 0, nodes: placeable }];
   const classes = new Map<number, string[]>();

@@ -85,6 +85,8 @@ export interface GuestRecord {
   readonly triedNodes: readonly string[];
   /** Relocations after failed starts since the last success. */
   readonly relocations: number;
+  /** It failed after it had started. So only a stable run counts as a success. */
+  readonly crashed?: true;
   /** The node it left because of maintenance, to which it returns. */
   readonly home?: string;
   /**
@@ -229,6 +231,10 @@ export interface GuestView {
   readonly runsOn?: readonly string[];
   /** Runs on its node, as the agent there last reported. */
   readonly running: boolean;
+  /** It has run for so long that earlier crashes do not count. Only told of a guest that has crashed. */
+  readonly isStable?: boolean;
+  /** Nodes that lack something it needs to start, such as firmware or a bridge. Absent: none. */
+  readonly unfitNodes?: readonly string[];
   /** Guests with a higher one are decided on first. Absent: 0. */
   readonly priority?: number;
   /** Its driver can move it live (a virtual machine); otherwise a move chosen by the CRM is a restart move. */

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Guest, GuestStatus } from "../../crds/index.ts";
+import { type GuestFacts, guestFindings, newFault } from "./conditions.ts";
+import { unitEnabled } from "./unit-faults.ts";
+
+test("a fault is told once, and a unit that is enabled or has ended keeps the reason of its state", () => {
+  let guest = { metadata: { name: "web" }, spec: {}, status: {} } as Guest;
+  const told = (state: GuestFacts["state"], fault?: GuestFacts["fault"]) => {
+    const conditions = guestFindings(guest, { node: "n1", state, fault });
+    const status = { lastNodeName: "n1", conditions } as GuestStatus;
+    const event = newFault(guest, status);
+    guest = { ...guest, status };
+    return [conditions[0]?.reason, event?.reason];
+  };
+  const panic = { reason: "Panicked", message: "its kernel panicked" };
+  assert.deepEqual(told("Running", panic), ["Panicked", "Panicked"]);
+  assert.deepEqual(told("Stopped", panic), ["Panicked", undefined]);
+  assert.deepEqual(told("Running", unitEnabled("web.service")), ["Running", "UnitEnabled"]);
+  assert.deepEqual(told("Running", unitEnabled("web.service")), ["Running", undefined]);
+  assert.deepEqual(told("Stopped", { reason: "UnitFailed", message: "it ended" }), ["Stopped", undefined]);
+});
