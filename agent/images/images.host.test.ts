@@ -272,7 +272,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     assert.equal(await n1.images.resolve("plain", signal), `${FOLDER}/plain.raw`);
     await put("stream", gzipSync(disk("replaced")));
     assert.deepEqual(await outcome("stream"), disk("replaced"));
-    await assert.rejects(n1.images.resolve("absent", signal), { name: "StartRefused", reason: "ImageMissing" });
+    await assert.rejects(n1.images.resolve("absent", signal), { class: "environment", reason: "ImageMissing" });
   });
 
   it("an image that is damaged, or reaches for other files, is refused", async () => {

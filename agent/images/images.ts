@@ -63,7 +63,7 @@ export class Images {
 
   /**
    * The host's path of the raw file for the GuestImage of this name, or else for the file in the image folder. Begins what is missing for it.
-   * @throws StartRefused ImageNotReady, ImageMissing
+   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may have the file
    */
   async resolve(name: string, signal: AbortSignal): Promise<string> {
     const image = await this.#read(name, signal);
@@ -141,7 +141,7 @@ export class Images {
       throw this.#notReady(what, classify(error).message);
     });
     if (file === undefined)
-      throw new StartRefused(
+      throw new QuorateError(
         "ImageMissing",
         `there is no GuestImage "${name}", and no file ${name} or ${name}.raw in ${IMAGES} on node ${node}; create one of them, or correct the guest's image`,
       );
