@@ -119,6 +119,8 @@ function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, p
   const guests: GuestWatch = new GuestWatch({
     ...{ node, namespace, client, clock, log, drivers, memory, health },
     guests: () => caches.guests(),
+    onFault: (regarding, { reason, message: note }) =>
+      events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
     renewedAt,
     onChange,
   });

@@ -71,7 +71,7 @@ export class Images {
     this.#askedAt.set(name, this.#options.clock.elapsedMs());
     const stored = (await this.#store.list()).get(keyOf(image));
     if (stored !== undefined) return stored.path;
-    throw this.#notReady(`GuestImage "${name}"`, this.#fetch(image).message);
+    throw this.#notReady(`GuestImage "${name}"`, this.#fetch(image));
   }
 
   /** Fetches what this node needs, writes its entries, and removes what is unused. Waits for no download. */
@@ -130,7 +130,7 @@ export class Images {
       const { reason, message } = classify(error);
       // The agent is newer than the chart. Files keep working.
       if (reason === "KindNotServed" || reason === "Forbidden") return undefined;
-      throw this.#notReady(`GuestImage "${name}"`, message);
+      throw this.#notReady(`GuestImage "${name}"`, { state: "Failed", message });
     }
   }
 
@@ -138,7 +138,7 @@ export class Images {
     const { clock, host, node } = this.#options;
     const what = `image file ${IMAGES}/${name}`;
     const file = await findFile(host, this.#store, name).catch((error: unknown) => {
-      throw this.#notReady(what, classify(error).message);
+      throw this.#notReady(what, { state: "Failed", message: classify(error).message });
     });
     if (file === undefined)
       throw new QuorateError(
@@ -156,11 +156,13 @@ export class Images {
     await Promise.race([job?.done, patience]).finally(() => waited.abort());
     stored = (await this.#store.list()).get(key);
     if (stored !== undefined) return stored.path;
-    throw this.#notReady(what, stateOfJob(job).message);
+    throw this.#notReady(what, stateOfJob(job));
   }
 
-  #notReady(what: string, why: string | undefined): StartRefused {
-    return new StartRefused("ImageNotReady", `${what} is not ready on node ${this.#options.node}: ${why}`);
+  /** Only a failure has a cause. Waiting gives no warning. */
+  #notReady(what: string, { state, message: why }: Pick<State, "state" | "message">): StartRefused {
+    const options = state === "Failed" ? { cause: why } : {};
+    return new StartRefused("ImageNotReady", `${what} is not ready on node ${this.#options.node}: ${why}`, options);
   }
 
   /** Undefined: this node has nothing to do with the image. */

@@ -10,6 +10,7 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
   theCluster,
+  volumesOf,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, type KubeApi, type KubeObject, NAMESPACES, patch } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
@@ -42,7 +43,7 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
       configMaps: true,
       clusters: (cluster) => wordOf(cluster, cluster?.spec.storages),
       nodes: (node) => wordOf(node, [node?.status?.nodeId, findCondition(node, "AgentReady")?.status]),
-      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest?.spec.volumes]),
+      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest)]),
       jobs: (job) => {
         const { progress: _progress, log: _log, copies: _copies, snapshot: _snapshot, ...status } = job?.status ?? {};
         return wordOf(job, [job?.metadata.finalizers, job?.spec, status]);
