@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { QuorateError } from "../lib/errors.ts";
+import { CHOICES, checkScenario, checkService } from "./scenario-schema.ts";
 
 export type Want = "started" | "stopped" | "disabled" | "ignored";
 
@@ -127,18 +128,16 @@ type Json = Record<string, unknown>;
 export function readScenario(file: string): Scenario {
   let raw: unknown;
   try {
-    raw = JSON.parse(readFileSync(file, "utf8"));
+    raw = JSON.parse(readFileSync(file, "utf8").replace(/^\uFEFF/, ""));
   } catch (error) {
     throw new QuorateError("UnreadableScenario", `scenario "${file}" cannot be read: ${(error as Error).message}`);
   }
-  if (!isObject(raw) || !isObject(raw.setup) || !Array.isArray(raw.steps) || !Array.isArray(raw.step_times)) {
-    throw new QuorateError("InvalidScenario", `"${file}" is no scenario: it needs setup, steps and step_times`);
-  }
-  return parseScenario(raw);
+  return parseScenario(raw as Json, `"${file}"`);
 }
 
-/** @throws QuorateError of class user for an operation or field that is not known. */
-export function parseScenario(raw: Json): Scenario {
+/** @throws QuorateError InvalidScenario */
+export function parseScenario(raw: Json, source = "this"): Scenario {
+  checkScenario(raw, source);
   const setup = object(raw.setup);
   const policy = object(setup.policy);
   const rebalance = policy.auto_rebalance;
@@ -156,9 +155,9 @@ export function parseScenario(raw: Json): Scenario {
     groups: mapValues(object(setup.groups), parseGroup),
     rules: ((setup.rules as Json[] | undefined) ?? []).map((rule) => parseRule(rule, nodes)),
     policy: {
-      onShutdown: oneOf(policy.on_shutdown, ["conditional", "freeze", "failover", "migrate"], "conditional"),
-      isolation: oneOf(policy.isolation, ["GiveUp", "RunOn", "Reset"], "GiveUp"),
-      scheduler: oneOf(policy.scheduler, ["basic", "static", "dynamic"], "basic"),
+      onShutdown: choice(policy, "on_shutdown"),
+      isolation: choice(policy, "isolation"),
+      scheduler: choice(policy, "scheduler"),
       placeOnStart: policy.place_on_start === true,
       ...(isObject(rebalance) ? { autoRebalance: parseRebalance(rebalance) } : {}),
     },
@@ -183,7 +182,7 @@ export function parseScenario(raw: Json): Scenario {
     endTime: number(raw.end_time, 720),
     final: { services: object(object(raw.final).services) as Record<string, Final> },
     checks: (raw.checks as Check[] | undefined) ?? [],
-    timings: oneOf(raw.timings, ["file", "quorate"], "file"),
+    timings: choice(raw, "timings"),
     seed: number(raw.seed, 1),
     ...(typeof raw.defect === "string" ? { defect: raw.defect } : {}),
     ...(typeof raw.settled_at === "number" ? { settledAt: raw.settled_at } : {}),
@@ -215,9 +214,10 @@ function parseRule({ services, ...rule }: Json, nodes: Scenario["nodes"]): Json 
 }
 
 export function parseService(service: Json): ScenarioService {
+  checkService(service, "this");
   return {
     node: String(service.node),
-    want: oneOf(service.want, ["started", "stopped", "disabled", "ignored"], "started"),
+    want: choice(service, "want"),
     max_restart: number(service.max_restart, 1),
     max_relocate: number(service.max_relocate, 1),
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",
@@ -252,7 +252,7 @@ function parseRebalance(rebalance: Json): {
   margin: number;
 } {
   return {
-    method: oneOf(rebalance.method, ["bruteforce", "topsis"], "bruteforce"),
+    method: choice(rebalance, "method"),
     threshold: number(rebalance.threshold, 0.3),
     holdRounds: number(rebalance.hold_rounds ?? rebalance.hold, 3),
     margin: number(rebalance.margin, 0.1),
@@ -290,10 +290,7 @@ function truthy(value: unknown): boolean {
 function mapValues<T>(values: Json, map: (value: Json) => T): Record<string, T> {
   return Object.fromEntries(Object.entries(values).map(([key, value]) => [key, map(object(value))]));
 }
-function oneOf<const T extends string>(value: unknown, allowed: readonly T[], fallback: T): T {
-  if (value === undefined) return fallback;
-  const found = allowed.find((entry) => entry === value);
-  if (found === undefined)
-    throw new QuorateError("InvalidScenario", `"${String(value)}" is none of ${allowed.join(", ")}`);
-  return found;
+/** The schema has checked it. */
+function choice<K extends keyof typeof CHOICES>(from: Json, field: K): (typeof CHOICES)[K][number] {
+  return (from[field] ?? CHOICES[field][0]) as (typeof CHOICES)[K][number];
 }

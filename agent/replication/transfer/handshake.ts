@@ -11,6 +11,7 @@ import { VERSION_2 } from "./version-2.ts";
  */
 const DIALECTS: readonly Dialect[] = [VERSION_1, VERSION_2];
 const SPOKEN = DIALECTS.map(({ version }) => version);
+const helloAnswer = record({ speaks: list(number) });
 
 export const hello = { version: 1, op: "ping", speaks: SPOKEN } as const;
 
@@ -36,7 +37,7 @@ export function isOldAnswer(answer: unknown): boolean {
  * @throws QuorateError NoCommonProtocol, the message says which side has the older release
  */
 export function commonDialect(node: string, answer: unknown, known: readonly Dialect[] = DIALECTS): Dialect {
-  const theirs = isOldAnswer(answer) ? [1] : record({ speaks: list(number) })(answer, "hello").speaks;
+  const theirs = isOldAnswer(answer) ? [1] : helloAnswer(answer, "hello").speaks;
   const common = known.findLast(({ version }) => theirs.includes(version));
   if (common !== undefined) return common;
   const ours = known.map(({ version }) => version);

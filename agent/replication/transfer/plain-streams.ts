@@ -12,6 +12,7 @@ import { Listeners } from "./listeners.ts";
 import { number, record, text } from "./schema.ts";
 import { SocketReader } from "./socket-reader.ts";
 
+const INVITATION = record({ port: number, ticket: text });
 const TICKET_CHARACTERS = 64;
 const WITHIN_MS = 10_000;
 
@@ -74,7 +75,7 @@ export async function followInvitation(
   invitation: unknown,
   signal?: AbortSignal,
 ): Promise<Socket> {
-  const { port, ticket } = record({ port: number, ticket: text })(invitation, "result");
+  const { port, ticket } = INVITATION(invitation, "result");
   const socket = connect({ host: connection.addresses.remote, port });
   try {
     await once(socket, "connect", {

@@ -34,6 +34,9 @@ const volume = record({
 const versionRef = record({ id: versionId, name: text });
 const mark = record({ node, id: optional(versionId), also: optional(only(true)) });
 
+const operation = record({ op: text });
+const failure = record({ reason: text, message: text, class: optional(text) });
+
 /** A connection carries one request at a time, and ends after one that failed. */
 const REQUESTS = {
   describe: record({ volumes: list(volume) }),
@@ -124,7 +127,7 @@ export type WireVolume = Of<typeof volume>;
 
 /** Parses a request from a peer. All names are checked here. The server looks up the storage. */
 export function parseRequest(value: unknown): Request {
-  const { op } = record({ op: text })(value, "request");
+  const { op } = operation(value, "request");
   if (!Object.hasOwn(REQUESTS, op)) throw new QuorateError("ProtocolError", `unknown op ${JSON.stringify(op)}`);
   return { op, ...REQUESTS[op as Operation](value, "request") } as Request;
 }
@@ -138,11 +141,7 @@ export function parseResult<Op extends Operation>(op: Op, value: unknown): Resul
 export function resultIn(value: unknown): unknown {
   const answer = value as { readonly ok?: unknown; readonly result?: unknown } | null;
   if (typeof answer === "object" && answer?.ok === true) return answer.result;
-  const {
-    reason,
-    message,
-    class: said,
-  } = record({ reason: text, message: text, class: optional(text) })(value, "answer");
+  const { reason, message, class: said } = failure(value, "answer");
   const classes: readonly ErrorClass[] = ["user", "environment", "transient", "bug"];
   throw new QuorateError({ class: classes.find((known) => known === said) ?? "environment", reason }, message);
 }

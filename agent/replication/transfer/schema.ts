@@ -1,11 +1,18 @@
+import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { QuorateError } from "../../../lib/errors.ts";
 
 /**
  * Checks a value in a message. A schema returns only the parts of the value that it names, or throws. `at` is the place of the value in the
  * message.
  */
-export type Schema<T> = (value: unknown, at: string) => T;
+export type Schema<T> = ((value: unknown, at: string) => T) & { readonly json: JsonSchema };
 export type Of<S> = S extends Schema<infer T> ? T : never;
+
+interface JsonSchema {
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly items?: JsonSchema;
+  readonly [keyword: string]: unknown;
+}
 
 type Optional<T> = Schema<T> & { readonly isOptional: true };
 type Fields = Readonly<Record<string, Schema<unknown>>>;
@@ -18,63 +25,74 @@ const LONGEST_TEXT = 100_000;
 /** A dataset may have 65,000 snapshots; how long a whole message may be is checked before it is parsed. */
 const LONGEST_LIST = 200_000;
 
-export const number: Schema<number> = (value, at) => {
-  if (typeof value === "number" && Number.isFinite(value)) return value;
-  throw malformed(at);
-};
+let ajv: Ajv | undefined;
 
-export const boolean: Schema<boolean> = (value, at) => {
-  if (typeof value === "boolean") return value;
-  throw malformed(at);
-};
-
-export const text: Schema<string> = (value, at) => {
-  if (typeof value === "string" && value.length <= LONGEST_TEXT) return value;
-  throw malformed(at);
-};
+export const number = schemaOf<number>({ type: "number" });
+export const boolean = schemaOf<boolean>({ type: "boolean" });
+export const text = schemaOf<string>({ type: "string", maxLength: LONGEST_TEXT });
 
 /** Exactly this value. For flags that are either present or absent. */
 export function only<T extends boolean>(expected: T): Schema<T> {
-  return (value, at) => {
-    if (value === expected) return expected;
-    throw malformed(at);
-  };
+  return schemaOf({ const: expected });
 }
 
 /** A text for which this holds. @param check may throw an error of its own, which says more */
 export function textThat(check: (value: string) => boolean): Schema<string> {
-  return (value, at) => {
-    const found = text(value, at);
-    if (check(found)) return found;
-    throw malformed(at);
-  };
+  return schemaOf({ ...text.json, satisfies: check });
 }
 
 export function list<T>(item: Schema<T>): Schema<readonly T[]> {
-  return (value, at) => {
-    if (!Array.isArray(value) || value.length > LONGEST_LIST) throw malformed(at);
-    return value.map((each, index) => item(each, `${at}[${index}]`));
-  };
+  return schemaOf({ type: "array", maxItems: LONGEST_LIST, items: item.json });
 }
 
 /** A field that may be left out. */
 export function optional<T>(schema: Schema<T>): Optional<T> {
-  return Object.assign((value: unknown, at: string) => schema(value, at), { isOptional: true as const });
+  return Object.assign(schemaOf<T>(schema.json), { isOptional: true as const });
 }
 
+/** Make it once, not for each message: ajv keeps every schema that it has compiled. */
 export function record<F extends Fields>(fields: F): Schema<Shape<F>> {
-  return (value, at) => {
-    if (typeof value !== "object" || value === null || Array.isArray(value)) throw malformed(at);
-    const given = value as Readonly<Record<string, unknown>>;
-    const found = Object.entries(fields).flatMap(([name, schema]) =>
-      given[name] === undefined && "isOptional" in schema
-        ? []
-        : [[name, schema(given[name], `${at}.${name}`)] as const],
-    );
-    return Object.fromEntries(found) as Shape<F>;
-  };
+  const entries = Object.entries(fields);
+  return schemaOf({
+    type: "object",
+    properties: Object.fromEntries(entries.map(([name, { json }]) => [name, json])),
+    required: entries.filter(([, schema]) => !("isOptional" in schema)).map(([name]) => name),
+  });
 }
 
-function malformed(at: string): QuorateError {
-  return new QuorateError("ProtocolError", `malformed ${at} in a message of the transfer protocol`);
+/** Compiled at its first use, so that the agent's start does not pay for it. */
+function schemaOf<T>(json: JsonSchema): Schema<T> {
+  let validate: ValidateFunction | undefined;
+  const parse = (value: unknown, at: string): T => {
+    validate ??= compile(json);
+    if (!validate(value)) throw malformed(at, validate.errors?.[0]);
+    return namedParts(json, value) as T;
+  };
+  return Object.assign(parse, { json });
+}
+
+function compile(json: JsonSchema): ValidateFunction {
+  // Without the meta-schema, which is larger than all of ours. Lengths count UTF-16 units, which needs no pass over the text.
+  ajv ??= new Ajv({ meta: false, validateSchema: false, unicode: false, logger: false }).addKeyword({
+    keyword: "satisfies",
+    type: "string",
+    errors: false,
+    validate: (check: (value: string) => boolean, value: string) => check(value),
+  });
+  return ajv.compile(json);
+}
+
+/** A copy: ajv's `removeAdditional` would change the message, which several schemas read. */
+function namedParts({ properties, items }: JsonSchema, value: unknown): unknown {
+  if (items !== undefined) return (value as readonly unknown[]).map((each) => namedParts(items, each));
+  if (properties === undefined) return value;
+  const given = value as Readonly<Record<string, unknown>>;
+  const present = Object.entries(properties).filter(([name]) => given[name] !== undefined);
+  return Object.fromEntries(present.map(([name, json]) => [name, namedParts(json, given[name])]));
+}
+
+function malformed(at: string, error: ErrorObject | undefined): QuorateError {
+  const path = (error?.instancePath ?? "").replace(/\/(\d+)/g, "[$1]").replaceAll("/", ".");
+  const missing = error?.keyword === "required" ? `.${error.params.missingProperty}` : "";
+  return new QuorateError("ProtocolError", `malformed ${at}${path}${missing} in a message of the transfer protocol`);
 }

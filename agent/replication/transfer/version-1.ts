@@ -9,6 +9,7 @@ import { boolean, list, number, type Of, optional, record, text } from "./schema
  */
 export const VERSION_1: Dialect = { version: 1, readRequest, writeRequest, readResult, writeResult };
 
+const operation = record({ op: text });
 const volume = record({ vmid: number, volume: text, storage: text });
 const snapshot = record({ name: text, guid: text });
 const mark = record({ node: text, guid: optional(text), also: optional(boolean) });
@@ -49,9 +50,10 @@ const state = record({
   encrypted: optional(boolean),
   writtenBytes: optional(number),
 });
+const states = list(state);
 
 function readRequest(message: unknown): unknown {
-  const { op } = record({ op: text })(message, "request");
+  const { op } = operation(message, "request");
   const refOf = ({ name, guid }: Of<typeof snapshot>) => ({ name, id: guid });
   switch (op) {
     case "list-snapshots":
@@ -105,7 +107,7 @@ function writeRequest(request: Request): object {
 function readResult(request: Request, result: unknown): unknown {
   if (request.op === "roll-back" || request.op === "remove") return {};
   if (request.op !== "describe") return result;
-  return list(state)(result, "result").map(({ snapshots, guid, tookOverTxg, encrypted, ...rest }, index) => {
+  return states(result, "result").map(({ snapshots, guid, tookOverTxg, encrypted, ...rest }, index) => {
     const { vmid = 0, volume = "" } = request.volumes[index] ?? {};
     const versions = snapshots.map(({ guid: id, createTxg, ...of }) => ({
       ...of,

@@ -1,0 +1,67 @@
+/**
+ * What a scenario file must have. Files of other tools write numbers as texts and carry fields of their own, so the schema leaves open
+ * whatever `scenario.ts` has a default for.
+ */
+import { Ajv, type ValidateFunction } from "ajv";
+import { QuorateError } from "../lib/errors.ts";
+
+/** The first of each is the default. */
+export const CHOICES = {
+  on_shutdown: ["conditional", "freeze", "failover", "migrate"],
+  isolation: ["GiveUp", "RunOn", "Reset"],
+  scheduler: ["basic", "static", "dynamic"],
+  method: ["bruteforce", "topsis"],
+  timings: ["file", "quorate"],
+  want: ["started", "stopped", "disabled", "ignored"],
+} as const;
+
+const choices = (...fields: (keyof typeof CHOICES)[]) =>
+  Object.fromEntries(fields.map((field) => [field, { enum: CHOICES[field] }]));
+
+const SERVICE = { properties: choices("want") };
+const POLICY = {
+  properties: {
+    ...choices("on_shutdown", "isolation", "scheduler"),
+    auto_rebalance: { properties: choices("method") },
+  },
+};
+const SCENARIO = {
+  type: "object",
+  required: ["setup", "steps", "step_times"],
+  properties: {
+    setup: {
+      type: "object",
+      properties: {
+        policy: POLICY,
+        services: { additionalProperties: SERVICE },
+        rules: { type: "array", nullable: true, items: { type: "object" } },
+      },
+    },
+    steps: { type: "array" },
+    step_times: { type: "array" },
+    ...choices("timings"),
+  },
+};
+
+const ajv = new Ajv({ meta: false, validateSchema: false, strictTypes: false, verbose: true });
+
+export const checkScenario = checker("scenario", SCENARIO);
+export const checkService = checker("service", SERVICE);
+
+/** @returns a function that throws QuorateError InvalidScenario */
+function checker(what: string, schema: object): (value: unknown, source: string) => void {
+  let validate: ValidateFunction | undefined;
+  return (value, source) => {
+    validate ??= ajv.compile(schema);
+    const error = validate(value) ? undefined : validate.errors?.[0];
+    if (error === undefined) return;
+    const place = error.instancePath.slice(1).replaceAll("/", ".") || "it";
+    const problem =
+      error.keyword === "enum"
+        ? `is ${JSON.stringify(error.data)}, which is none of ${error.params.allowedValues.join(", ")}`
+        : error.keyword === "required"
+          ? "needs setup, steps and step_times"
+          : error.message;
+    throw new QuorateError("InvalidScenario", `${source} is no ${what}: ${place} ${problem}`);
+  };
+}
