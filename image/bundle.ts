@@ -116,7 +116,8 @@ export function writeWrapper(folder: string): void {
     `${JSON.stringify({ name: "quorate", version: programVersion(), type: "module" })}\n`,
   );
   writeFileSync(join(folder, "bin", "quorate"), WRAPPER, { mode: 0o755 });
-  cpSync(join(repository, "bin/quorate-qnetd"), join(folder, "bin", "quorate-qnetd"));
+  for (const script of ["bin/kubectl-quorate", "bin/quorate-qnetd"])
+    cpSync(join(repository, script), join(folder, script));
   cpSync(join(repository, "LICENSE"), join(folder, "LICENSE"));
 }
 

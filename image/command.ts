@@ -1,30 +1,40 @@
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { QuorateError } from "../lib/errors.ts";
-import { buildImage } from "./index.ts";
+import { buildImage, writeRoot } from "./index.ts";
 
-const USAGE = `usage: node image/command.ts [--tag NAME:TAG] [--print-archive]
+const USAGE = `usage: node image/command.ts [--tag NAME:TAG] [--print-archive] [--root FOLDER]
 
 Makes the container image as an OCI archive, without a container engine.
 
   --tag NAME:TAG    its name [quorate/quorate:VERSION]
   --print-archive   print the path of the archive and nothing else
+  --root FOLDER     only write its files into this new folder, as the Containerfile does
 `;
 
 const OPTIONS = {
   tag: { type: "string" },
   "print-archive": { type: "boolean", default: false },
+  root: { type: "string" },
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
 try {
   const { values } = parseArgs({ options: OPTIONS });
   if (values.help) console.log(USAGE);
+  else if (values.root !== undefined) await writeRoot(newFolder(values.root));
   else await make(values.tag, values["print-archive"]);
 } catch (error) {
   if (!(error instanceof QuorateError) && !(error instanceof TypeError)) throw error;
   process.stderr.write(`image: ${error.message}\n`);
   process.exitCode = 1;
+}
+
+/** Writing the root removes programs from its usr/bin, so it must not be one that is in use. */
+function newFolder(path: string): string {
+  if (path === "" || existsSync(path))
+    throw new QuorateError("InvalidPath", `--root "${path}": name a folder that does not exist yet`);
+  return path;
 }
 
 async function make(tag: string | undefined, pathOnly: boolean): Promise<void> {

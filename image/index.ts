@@ -63,6 +63,12 @@ export async function buildImage(options: ImageOptions = {}): Promise<Image> {
   );
 }
 
+/** Writes the files of the image into `root`, for a container engine to pack. */
+export async function writeRoot(root: string): Promise<void> {
+  await makeBaseLayer(root, await resolvePackages());
+  await makeProgramLayer(root);
+}
+
 /** Puts the program into `folder` as the image has it, with the Node of this checkout. @returns the path of its command */
 export async function installProgram(folder: string): Promise<string> {
   await makeProgramLayer(folder);
@@ -129,7 +135,7 @@ function forgetOld(inUse: readonly string[]): void {
   }
 }
 
-function imageConfig(): ImageConfig {
+export function imageConfig(): ImageConfig {
   const epoch = Number(process.env.SOURCE_DATE_EPOCH ?? 0);
   return {
     architecture: process.arch === "x64" ? "amd64" : process.arch,
@@ -164,4 +170,7 @@ function shortHash(...parts: (string | Buffer)[]): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-export { bundleProgram } from "./bundle.ts";
+export { bundleProgram, programVersion } from "./bundle.ts";
+export { makeProgramFolder, withStaging } from "./layers.ts";
+export { digestOf, packLayer } from "./oci.ts";
+export { resolvePackages } from "./packages.ts";

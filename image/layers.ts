@@ -74,9 +74,20 @@ export async function makeBaseLayer(root: string, packages: readonly DebianPacka
   writeFileSync(join(root, "etc/group"), `root:x:0:\nquorate:x:${USER_ID}:\n`);
   mkdirSync(join(root, "tmp"), { recursive: true });
   chmodSync(join(root, "tmp"), 0o1777);
-  copyFileSync(nodeBinary(), join(root, "opt/quorate/bin/node"));
-  chmodSync(join(root, "opt/quorate/bin/node"), 0o755);
-  copyFileSync(nodeLicence(), join(root, "opt/quorate/bin/node.LICENSE"));
+  copyNode(join(root, "opt/quorate"));
+}
+
+function copyNode(folder: string): void {
+  copyFileSync(nodeBinary(), join(folder, "bin/node"));
+  chmodSync(join(folder, "bin/node"), 0o755);
+  copyFileSync(nodeLicence(), join(folder, "bin/node.LICENSE"));
+}
+
+/** Fills `folder` with what the image has in /opt/quorate: the program and Node. */
+export async function makeProgramFolder(folder: string): Promise<void> {
+  await bundleProgram(folder);
+  writeWrapper(folder);
+  copyNode(folder);
 }
 
 /** The layer above: the program alone, a few megabytes. */

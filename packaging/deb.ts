@@ -1,0 +1,49 @@
+import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { imageConfig, programVersion, withStaging } from "../image/index.ts";
+
+/** Packs the program folder as the Debian package of the agent. @returns the name of the file in `out` */
+export async function writeDeb(program: string, out: string): Promise<string> {
+  // A tilde sorts a prerelease before its release.
+  const version = programVersion().replace("-", "~");
+  const { architecture } = imageConfig();
+  const name = `quorate-agent_${version}_${architecture}.deb`;
+  await withStaging(async (root) => {
+    // Not /opt/quorate: the agent keeps the keeper's copy there.
+    cpSync(program, join(root, "usr/lib/quorate"), { recursive: true });
+    cpSync(join(program, "quorate-agent.service"), join(root, "lib/systemd/system/quorate-agent.service"));
+    cpSync(join(program, "LICENSE"), join(root, "usr/share/doc/quorate-agent/copyright"));
+    for (const folder of ["usr/bin", "etc/quorate", "DEBIAN"]) mkdirSync(join(root, folder), { recursive: true });
+    for (const command of ["quorate", "kubectl-quorate"])
+      symlinkSync(`../lib/quorate/bin/${command}`, join(root, "usr/bin", command));
+    for (const script of ["postinst", "prerm"]) {
+      cpSync(join(import.meta.dirname, "debian", script), join(root, "DEBIAN", script));
+      chmodSync(join(root, "DEBIAN", script), 0o755);
+    }
+    const { stdout: size } = await execa("du", ["-sk", "--apparent-size", root], { timeout: 60_000 });
+    writeFileSync(join(root, "DEBIAN/control"), control(version, architecture, Number.parseInt(size, 10)));
+    await execa("dpkg-deb", ["--root-owner-group", "-Zgzip", "-z6", "--build", root, join(out, name)], {
+      env: { SOURCE_DATE_EPOCH: process.env.SOURCE_DATE_EPOCH ?? "0" },
+      timeout: 600_000,
+    });
+  });
+  return name;
+}
+
+function control(version: string, architecture: string, kibibytes: number): string {
+  return `Package: quorate-agent
+Version: ${version}
+Architecture: ${architecture}
+Maintainer: The Quorate project
+Installed-Size: ${kibibytes}
+Depends: libc6 (>= 2.28), libstdc++6, systemd, corosync (>= 3.1), iproute2, socat, curl
+Suggests: zfsutils-linux, btrfs-progs, qemu-system-x86, qemu-utils, ovmf, swtpm
+Section: admin
+Priority: optional
+Description: Quorate agent for hosts outside Kubernetes
+ Runs corosync, guests, replication and the watchdog of one host of a Quorate
+ cluster. It needs /etc/quorate/kubeconfig, which "kubectl quorate host-config"
+ writes.
+`;
+}

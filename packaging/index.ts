@@ -1,0 +1,66 @@
+/** The files of a release, for the architecture of this machine. */
+import { copyFileSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { buildImage, digestOf, imageConfig, makeProgramFolder, programVersion, withStaging } from "../image/index.ts";
+import { ensureBinaries, type Progress } from "../tools/index.ts";
+import { writeDeb } from "./deb.ts";
+import { writeKrewPlugin } from "./krew.ts";
+import { writeSbom } from "./sbom.ts";
+
+const repository = join(import.meta.dirname, "..");
+
+/**
+ * Writes them into `out`, and their checksums last.
+ * @param url of the folder in which they are published, for krew's manifest; may be empty
+ */
+export async function writeRelease(out: string, url: string, progress: Progress): Promise<void> {
+  mkdirSync(out, { recursive: true });
+  const sums: string[] = [];
+  const add = async (...names: string[]) => {
+    for (const name of names) {
+      sums.push(`${(await digestOf(join(out, name))).slice("sha256:".length)}  ${name}\n`);
+      progress(join(out, name));
+    }
+  };
+  await add(await writeChart(out, progress));
+  await add(await writeNpmArchive(out));
+  await withStaging(async (program) => {
+    await makeProgramFolder(program);
+    copyFileSync(join(import.meta.dirname, "quorate-agent.service"), join(program, "quorate-agent.service"));
+    await add(...(await writeKrewPlugin(program, out, url)));
+    await add(await writeDeb(program, out));
+  });
+  await add(await writeImage(out, progress));
+  await add(await writeSbom(repository, out));
+  writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
+  progress(join(out, "SHA256SUMS"));
+}
+
+async function writeChart(out: string, progress: Progress): Promise<string> {
+  const { helm } = await ensureBinaries(["helm"], progress);
+  const version = programVersion();
+  const args = [
+    "package",
+    "charts/quorate",
+    `--version=${version}`,
+    `--app-version=${version}`,
+    `--destination=${out}`,
+  ];
+  await execa(helm, args, { cwd: repository, timeout: 300_000 });
+  // Helm's name for it is that of npm's archive.
+  const name = `quorate-chart-${version}.tgz`;
+  renameSync(join(out, `quorate-${version}.tgz`), join(out, name));
+  return name;
+}
+
+async function writeNpmArchive(out: string): Promise<string> {
+  await execa("npm", ["pack", `--pack-destination=${out}`], { cwd: repository, timeout: 300_000 });
+  return `quorate-${programVersion()}.tgz`;
+}
+
+async function writeImage(out: string, progress: Progress): Promise<string> {
+  const name = `quorate-image-${programVersion()}-${imageConfig().architecture}.tar`;
+  copyFileSync((await buildImage({ progress })).archive, join(out, name));
+  return name;
+}

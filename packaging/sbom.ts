@@ -1,0 +1,25 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { programVersion, resolvePackages } from "../image/index.ts";
+
+/** CycloneDX: the npm packages of the program, Node among them, and the Debian packages of the image. @returns the name of the file in `out` */
+export async function writeSbom(repository: string, out: string): Promise<string> {
+  const args = ["sbom", "--sbom-format=cyclonedx", "--sbom-type=application", "--omit=dev", "--package-lock-only"];
+  const { stdout } = await execa("npm", args, { cwd: repository, timeout: 300_000 });
+  const sbom = JSON.parse(stdout) as { metadata: { component: { name: string } }; components: object[] };
+  // npm names it after the folder of the checkout.
+  sbom.metadata.component.name = "quorate";
+  const vendor = /^ID=(\w+)$/m.exec(readFileSync("/etc/os-release", "utf8"))?.[1] ?? "debian";
+  for (const { file, sha256 } of await resolvePackages()) {
+    const [name = "", version = "", architecture = ""] = decodeURIComponent(file)
+      .replace(/\.deb$/, "")
+      .split("_");
+    const purl = `pkg:deb/${vendor}/${name}@${encodeURIComponent(version)}?arch=${architecture}`;
+    const hashes = [{ alg: "SHA-256", content: sha256 }];
+    sbom.components.push({ "bom-ref": purl, type: "library", name, version, purl, hashes });
+  }
+  const name = `quorate-${programVersion()}.cdx.json`;
+  writeFileSync(join(out, name), `${JSON.stringify(sbom, undefined, 2)}\n`);
+  return name;
+}
