@@ -25,9 +25,7 @@ export async function writeRelease(out: string, url: string, progress: Progress)
   };
   await add(await writeChart(out, progress));
   await add(await writeNpmArchive(out));
-  await withStaging(async (program) => {
-    await makeProgramFolder(program);
-    copyFileSync(join(import.meta.dirname, "quorate-agent.service"), join(program, "quorate-agent.service"));
+  await withProgram(async (program) => {
     await add(...(await writeKrewPlugin(program, out, url)));
     await add(await writeDeb(program, out));
   });
@@ -35,6 +33,20 @@ export async function writeRelease(out: string, url: string, progress: Progress)
   await add(await writeSbom(repository, out));
   writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
   progress(join(out, "SHA256SUMS"));
+}
+
+/** Only the agent's Debian package. @returns its path */
+export async function writeAgentPackage(out: string): Promise<string> {
+  return join(out, await withProgram((program) => writeDeb(program, out)));
+}
+
+/** Runs `work` with a folder that has the program, Node and the agent's unit. */
+function withProgram<T>(work: (folder: string) => Promise<T>): Promise<T> {
+  return withStaging(async (folder) => {
+    await makeProgramFolder(folder);
+    copyFileSync(join(import.meta.dirname, "quorate-agent.service"), join(folder, "quorate-agent.service"));
+    return work(folder);
+  });
 }
 
 async function writeChart(out: string, progress: Progress): Promise<string> {
