@@ -1,5 +1,5 @@
 # The front door. `make demo` shows a failover on this machine; `make test` passes the tests. Both set up what they need.
-.PHONY: help deps demo test test-unit test-api test-host test-lab test-long test-topics test-storages lint format generate bench search image model clean
+.PHONY: help deps demo test test-unit test-api test-host test-lab test-long test-topics test-storages lint format generate bench search image dist model clean
 
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
@@ -10,6 +10,7 @@ help:
 	@echo 'make lint      types, format, lint, dead code, the rules of the house'
 	@echo 'make generate  what is generated from crds/: types, reference, the CRDs of the chart'
 	@echo 'make image     the container image, as an OCI archive'
+	@echo 'make dist      the files of a release, in build/dist (URL=where they will be published, for krew)'
 	@echo 'make bench     measurements, beside what else one would use'
 	@echo 'make search    random faults in virtual time, for 20 minutes with a new seed (MINUTES=20, SEED=n)'
 	@echo 'make clean     what was built here (not the cache in ~/.cache/quorate)'
@@ -71,6 +72,9 @@ search: deps
 
 image: deps
 	$(NODE) image/command.ts
+
+dist: deps
+	$(NODE) packaging/command.ts $(URL)
 
 clean:
 	rm -rf build

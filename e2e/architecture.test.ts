@@ -35,7 +35,7 @@ const sources = execFileSync("git", ["ls-files", "--cached", "--others", "--excl
 const isTest = (file: string) => /\.test\.ts$/.test(file) || /(^|\/)testing(\/|\.ts$)/.test(file);
 const isIn = (file: string, folder: string) => file.startsWith(`${folder}/`);
 /** Folders that only a checkout has. */
-const DEVELOPMENT = /^(e2e|bench|lab|image|tools)\//;
+const DEVELOPMENT = /^(e2e|bench|lab|image|packaging|tools)\//;
 const shipped = sources.filter(({ file }) => !isTest(file) && !DEVELOPMENT.test(file));
 const ROOMS_OF_THE_PROGRAM = [
   "agent",
@@ -133,7 +133,7 @@ describe("the rules of the house", () => {
         /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
         /^lib\/(errors|clock|log|named|networks)\.ts$/,
         /^node:/,
-        /^(@peculiar\/x509|execa|koffi|reflect-metadata)$/,
+        /^(@peculiar\/x509|ajv|execa|koffi|reflect-metadata)$/,
       ],
       because: "agents know controllers by what these write",
     },

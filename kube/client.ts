@@ -56,7 +56,7 @@ export interface DeleteOptions extends CallOptions {
 }
 
 /** What a KubeClient does. Depend on this, or on a Pick of it, so that a test can pass a double. */
-export type KubeApi = Omit<KubeClient, "userName" | "webSocket">;
+export type KubeApi = Omit<KubeClient, "kubeconfigCluster" | "userName" | "webSocket">;
 
 const PAGE_SIZE = 500;
 
@@ -92,6 +92,11 @@ export class KubeClient {
   /** The namespace the kubeconfig's context names, or the pod's own. */
   get defaultNamespace(): string {
     return this.#credentials.namespace ?? "default";
+  }
+
+  /** The address and authority of the API server, as the kubeconfig has them. */
+  get kubeconfigCluster(): Credentials["cluster"] {
+    return this.#credentials.cluster;
   }
 
   /** The client certificate in use. Undefined when the client signs in by other means, or before the first request. */

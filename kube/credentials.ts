@@ -4,7 +4,7 @@ import http from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
-import { KubeConfig } from "@kubernetes/client-node";
+import { type Cluster, KubeConfig } from "@kubernetes/client-node";
 import { load } from "js-yaml";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -61,6 +61,11 @@ export class Credentials {
   /** The namespace of the context, if it names one. */
   get namespace(): string | undefined {
     return this.#config.getContextObject(this.#config.getCurrentContext())?.namespace;
+  }
+
+  /** The address and authority of the API server. */
+  get cluster(): Cluster | undefined {
+    return this.#config.getCurrentCluster() ?? undefined;
   }
 
   /** The client certificate of the last connection. Undefined before the first one, or when the client signs in by other means. */

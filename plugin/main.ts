@@ -10,6 +10,7 @@ import { addCreating } from "./create/index.ts";
 import { EXIT, failureOf, usageError } from "./failures.ts";
 import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
+import { addHostConfig } from "./host-config-command.ts";
 import { addImages } from "./images/command.ts";
 import { createMigration, howToCancel, watchMigration } from "./migrate.ts";
 import { printerOn } from "./printer.ts";
@@ -61,6 +62,7 @@ function program(): Command {
     addConsenting,
     addRotating,
     addImporting,
+    addHostConfig,
     addReplication,
     addRecoveryPoints,
     addUpgrade,
