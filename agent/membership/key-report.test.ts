@@ -22,12 +22,12 @@ test("the key is reported by its fingerprint, and encrypted to who has lost it",
   recipient = controllers.publicKey;
   const { sealedKey = "", ...rest } = await report.look();
   assert.deepEqual(rest, news);
-  assert.deepEqual(openKey(sealedKey, "lab", controllers), key);
+  assert.deepEqual(await openKey(sealedKey, "lab", controllers), key);
   assert.equal((await report.look()).sealedKey, sealedKey, "the status stays the same");
 
   const next = makeRecipient();
   recipient = next.publicKey;
-  assert.deepEqual(openKey((await report.look()).sealedKey ?? "", "lab", next), key);
+  assert.deepEqual(await openKey((await report.look()).sealedKey ?? "", "lab", next), key);
   recipient = "no public key";
   assert.deepEqual(await report.look(), news);
 });

@@ -41,7 +41,7 @@ export class KeyReport {
     if (to === undefined) return news;
     const of = `${keyFingerprint} ${to}`;
     try {
-      if (this.#sealed?.of !== of) this.#sealed = { of, text: sealKey(key, namespace, to) };
+      if (this.#sealed?.of !== of) this.#sealed = { of, text: await sealKey(key, namespace, to) };
       return { ...news, sealedKey: this.#sealed.text };
     } catch (error) {
       // The rest of the status is needed all the same.

@@ -5,7 +5,7 @@ import { type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts"
 import { QuorateError } from "../../lib/errors.ts";
 import { isMoved, type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import type { Controller, Snapshot, Work } from "../runtime/index.ts";
-import { type KeyOfMembers, openedKey } from "./key-of-members.ts";
+import { type KeyOfMembers, type OpenedKeys, openedKey, openKeys } from "./key-of-members.ts";
 import type { PublishedKey } from "./rollout-types.ts";
 
 /** The old place of the key: this Secret in the cluster's own namespace, under `authkey`. Now the key is kept with the controllers. */
@@ -24,6 +24,8 @@ export interface KeyFacts {
   readonly newKey: string;
   /** For a lost key. Its private half never leaves this process. */
   readonly recipient: Recipient;
+  /** What hosts have encrypted to the recipient. */
+  readonly opened: OpenedKeys;
 }
 
 export type KeyDecision =
@@ -56,7 +58,7 @@ export function gatherKeys(
   client: Pick<KubeApi, "get">,
   releaseNamespace: string,
   randomBytes: (size: number) => Buffer,
-): Controller<never, KeyFacts>["gather"] {
+): Controller<{ readonly keyRecipient?: Recipient | undefined }, KeyFacts>["gather"] {
   return {
     keys: () => readKeys(client, { namespace: releaseNamespace, name: COROSYNC_KEYS }),
     keyElsewhere: async ({ namespace, config }: Snapshot) => {
@@ -67,6 +69,10 @@ export function gatherKeys(
     formerKey: ({ namespace }) => client.get(SECRETS, { namespace, name: FORMER_KEY_NAME }),
     newKey: async () => randomBytes(KEY_BYTES).toString("base64"),
     recipient: async () => makeRecipient(),
+    opened: async ({ namespace, nodes }, _now, _known, memory) => {
+      const sealed = nodes.flatMap(({ status }) => status?.corosync?.sealedKey ?? []);
+      return memory?.keyRecipient === undefined ? new Map() : openKeys(sealed, namespace, memory.keyRecipient);
+    },
   };
 }
 
@@ -121,7 +127,8 @@ function takeFromMembers(question: KeyQuestion, facts: Partial<KeyFacts>, keys: 
   const { namespace, members } = question;
   const recipient = question.recipient ?? facts.recipient;
   if (recipient === undefined) return { needs: ["recipient"] };
-  const key = members && openedKey(members, namespace, recipient);
+  if (facts.opened === undefined) return { needs: ["opened"] };
+  const key = members && openedKey(members, facts.opened);
   if (key === undefined) return { problem: keyMissing(question), recipient };
   return { work: write(question, keys, { [namespace]: key.toString("base64") }), isTaken: true };
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { fingerprintOf, makeRecipient, sealKey } from "../../corosync/key/index.ts";
 import { API_VERSION, type ClusterNode, type ClusterNodeStatus } from "../../crds/index.ts";
-import { keyOfMembers, type MembersInput, openedKey } from "./key-of-members.ts";
+import { keyOfMembers, type MembersInput, openedKey, openKeys } from "./key-of-members.ts";
 import { renderCorosync } from "./render.ts";
 import type { Published } from "./rollout-types.ts";
 
@@ -64,13 +64,14 @@ describe("the key of the members", () => {
     assert.equal(ask({ nodes: foreign, published: undefined, agreement: undefined }), undefined);
   });
 
-  test("is opened only where it is the one with the fingerprint", () => {
+  test("is opened only where it is the one with the fingerprint", async () => {
     const key = Buffer.alloc(256, 7);
     const recipient = makeRecipient();
     const seal = (bytes: Buffer, namespace = "lab") => sealKey(bytes, namespace, recipient.publicKey);
-    const opened = (...sealed: string[]) => openedKey({ fingerprint: fingerprintOf(key), sealed }, "lab", recipient);
-    assert.deepEqual(opened("nonsense", seal(Buffer.alloc(256, 8)), seal(key)), key);
-    assert.equal(opened(seal(Buffer.alloc(256, 8)), seal(key, "other")), undefined);
-    assert.equal(opened(), undefined);
+    const opened = async (...sealed: string[]) =>
+      openedKey({ fingerprint: fingerprintOf(key), sealed }, await openKeys(sealed, "lab", recipient));
+    assert.deepEqual(await opened("nonsense", await seal(Buffer.alloc(256, 8)), await seal(key)), key);
+    assert.equal(await opened(await seal(Buffer.alloc(256, 8)), await seal(key, "other")), undefined);
+    assert.equal(await opened(), undefined);
   });
 });

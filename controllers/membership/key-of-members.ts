@@ -45,10 +45,23 @@ export function keyOfMembers(input: MembersInput): KeyOfMembers | undefined {
   return undefined;
 }
 
-/** @returns undefined until a member has encrypted its key to this recipient */
-export function openedKey(members: KeyOfMembers, namespace: string, recipient: Recipient): Buffer | undefined {
+/** The keys in these texts, by text. Undefined for one that was not encrypted to this recipient. */
+export type OpenedKeys = ReadonlyMap<string, Buffer | undefined>;
+
+export async function openKeys(
+  sealed: readonly string[],
+  namespace: string,
+  recipient: Recipient,
+): Promise<OpenedKeys> {
+  return new Map(
+    await Promise.all(sealed.map(async (text) => [text, await openKey(text, namespace, recipient)] as const)),
+  );
+}
+
+/** @returns undefined until a member has encrypted its key to the controllers */
+export function openedKey(members: KeyOfMembers, opened: OpenedKeys): Buffer | undefined {
   return members.sealed
-    .map((text) => openKey(text, namespace, recipient))
+    .map((text) => opened.get(text))
     .find((key) => key !== undefined && fingerprintOf(key) === members.fingerprint);
 }
 

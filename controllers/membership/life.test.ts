@@ -13,6 +13,7 @@ import {
 import { withDefaults } from "../../crds/testing/validate.ts";
 import { CONFIG_MAPS, LEASES, NAMESPACES, SECRETS } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
+import { until } from "../../kube/testing/until.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
 import { readPublished } from "./publication.ts";
 import { condition, FakeAgent, FakeRing, startMembership } from "./testing/index.ts";
@@ -120,7 +121,13 @@ describe("a cluster", () => {
     await clock.advance(20_000);
     const key = (await client.get(SECRETS, keys))?.data?.lab ?? "";
     await client.mergePatch(SECRETS, keys, { data: { lab: null, other: "x" } }, { fieldManager: "test" });
-    await clock.advance(40_000);
+    await clock.advance(30_000);
+    // Encryption runs in other threads, in real time.
+    await until("the key is taken", async () => {
+      await clock.advance(2_000);
+      return life.told.includes("KeyTaken");
+    });
+    await clock.advance(5_000);
     assert.deepEqual((await client.get(SECRETS, keys))?.data, { lab: key, other: "x" });
     assert.equal(await life.is("Ready"), "True Ready");
     assert.equal((await client.get(CLUSTERS, lab))?.status?.keyRecipient, undefined, "nobody is asked any more");

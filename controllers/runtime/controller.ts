@@ -16,7 +16,12 @@ export interface Controller<Memory, Facts extends object> {
   readonly reads: Reads;
   /** How to find out each fact. All I/O and randomness of a controller is here. */
   readonly gather: {
-    readonly [Name in keyof Facts]: (snapshot: Snapshot, now: Moment, known: Partial<Facts>) => Promise<Facts[Name]>;
+    readonly [Name in keyof Facts]: (
+      snapshot: Snapshot,
+      now: Moment,
+      known: Partial<Facts>,
+      memory: Memory | undefined,
+    ) => Promise<Facts[Name]>;
   };
   /** Pure. @param facts the facts that the last plan asked for, found out just now */
   plan(snapshot: Snapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
@@ -172,7 +177,7 @@ class Runner<Memory, Facts extends object> {
       const missing = plan.needs.filter((name) => !(name in known));
       if (missing.length === 0) throw new TypeError(`${this.#controller.name} asks twice for the same fact`);
       const found = await Promise.all(
-        missing.map(async (name) => [name, await gather[name](snapshot, now, known)] as const),
+        missing.map(async (name) => [name, await gather[name](snapshot, now, known, memory)] as const),
       );
       facts = { ...facts, ...Object.fromEntries(found) };
     }

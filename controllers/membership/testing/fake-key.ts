@@ -6,7 +6,7 @@ import { type ConfigMap, type KubeApi, SECRETS } from "../../../kube/index.ts";
 export class FakeKey {
   readonly #client: Pick<KubeApi, "get" | "list">;
   readonly #namespace: string;
-  #sealed: { readonly of: string; readonly text: string } | undefined;
+  readonly #sealed = new Map<string, string | undefined>();
   bytes: Buffer | undefined;
   #revision: number | undefined;
   /** The file cannot be written. */
@@ -40,7 +40,12 @@ export class FakeKey {
     const to = cluster?.status?.keyRecipient;
     if (to === undefined) return news;
     const of = `${keyFingerprint} ${to}`;
-    if (this.#sealed?.of !== of) this.#sealed = { of, text: sealKey(this.bytes, this.#namespace, to) };
-    return { ...news, sealedKey: this.#sealed.text };
+    if (!this.#sealed.has(of)) {
+      this.#sealed.set(of, undefined);
+      // Encryption takes real time. A heartbeat in virtual time must not wait for it.
+      void sealKey(this.bytes, this.#namespace, to).then((text) => this.#sealed.set(of, text));
+    }
+    const sealedKey = this.#sealed.get(of);
+    return sealedKey === undefined ? news : { ...news, sealedKey };
   }
 }
