@@ -66,7 +66,9 @@ export class HostUnits {
   async statuses(units: readonly string[]): Promise<Map<string, UnitStatus>> {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();
-    const blocks = (await this.#host.systemd?.show(asked, PROPERTIES)) ?? (await this.#show(asked));
+    // The bus leaves lists out. It is asked for each unit by itself, so an answer is of that name.
+    const told = await this.#host.systemd?.show(asked, PROPERTIES);
+    const blocks = told?.map((block, i) => new Map(block).set("Names", asked[i] ?? "")) ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
       throw unknown(asked.join(", "), new Error(`systemctl show told of ${blocks.length} units`));
     return new Map(
