@@ -95,15 +95,15 @@ function driverParts(options: NodeAgentOptions, { caches, events }: HostParts, o
   const { host, node, accelerator } = options;
   const storages = new Storages({ host, node, cluster: () => caches.cluster() });
   const machines = new MachineSupport({ host, accelerator });
-  const images = new Images({ ...options, guests: () => caches.guests() });
-  const media = new GuestMedia(images, new Seeds({ ...options, events }));
+  const images = new Images({ ...options, guests: () => caches.guests(), hasObjects: () => caches.continues() });
+  const media = new GuestMedia({ node, events, images, seeds: new Seeds({ ...options, events }) });
   const drivers = new Guests({
     host,
     support: machines,
     storage: (name) => storages.of(name),
     image: (name) => media.image(name),
     ownerOfUnit: (unit) => caches.guestOfUnit(unit),
-    otherNodes: () => caches.nodes().flatMap(({ status }) => status?.machines ?? []),
+    otherNodes: () => caches.nodes().map(({ status }) => status?.machines),
     onEvent,
   });
   return { storages, machines, media, drivers, consoles: nodeConsoles(options, { caches, drivers, images }) };
@@ -115,7 +115,8 @@ function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, p
   const { storages, media, drivers, ...others } = driverParts(options, parts, () => void guests.look().catch(() => {}));
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
-  const health = new GuestHealth({ namespace, clock, log, drivers, memory });
+  const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
+  const health = new GuestHealth({ namespace, clock, log, drivers, memory, isKeptRunning });
   const guests: GuestWatch = new GuestWatch({
     ...{ node, namespace, client, clock, log, drivers, memory, health },
     guests: () => caches.guests(),

@@ -1,18 +1,22 @@
 /** Which volumes of a guest have disks, and how new the data is that each node has of them. */
 import { PROVISIONED_ANNOTATION } from "./names.ts";
-import type { Cluster, Guest, GuestVolume, ReplicationJob } from "./types.ts";
+import type { Cluster, Guest, GuestMachine, GuestVolume, ReplicationJob } from "./types.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
-/** The volumes that hold the state of a machine's firmware and TPM. As volumes, they are in each snapshot, copy and move of the guest. */
-export const STATE_VOLUMES = { uefi: "uefi-vars", secureBoot: "uefi-secure-vars", tpm: "tpm-state" } as const;
+/** The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each snapshot, copy and move. */
+export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: string; tpm?: string } {
+  const { firmware, secureBoot, tpm, stateGeneration = 1 } = machine;
+  const suffix = stateGeneration === 1 ? "" : `-${stateGeneration}`;
+  return {
+    ...(firmware === "UEFI" && { uefi: `${secureBoot === "Enabled" ? "uefi-secure-vars" : "uefi-vars"}${suffix}` }),
+    ...(tpm === "Enabled" && { tpm: `tpm-state${suffix}` }),
+  };
+}
 
-/** All volumes of the guest: those of its spec, then those of `STATE_VOLUMES` that it needs. These stay on the storage where they were made. */
+/** All volumes of the guest: those of its spec, then its `stateVolumes`. These stay on the storage where they were made. */
 export function volumesOf({ spec: { volumes = [], machine }, status }: Guest): readonly GuestVolume[] {
   const [first] = volumes;
-  const names = [
-    ...(machine?.firmware === "UEFI" ? [STATE_VOLUMES[machine.secureBoot === "Enabled" ? "secureBoot" : "uefi"]] : []),
-    ...(machine?.tpm === "Enabled" ? [STATE_VOLUMES.tpm] : []),
-  ];
+  const names = Object.values(stateVolumes(machine));
   if (first === undefined || names.length === 0) return volumes;
   const state = names.map((name) => ({
     name,

@@ -32,7 +32,7 @@ export {
   isNewestOn,
   newVolumes,
   nodeOfDisk,
-  STATE_VOLUMES,
+  stateVolumes,
   UNKNOWN_TIME,
   volumesOf,
 } from "./guest-disks.ts";

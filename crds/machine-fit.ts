@@ -28,7 +28,7 @@ export function whyNotStartable(guest: Guest, { status }: Pick<ClusterNode, "sta
 }
 
 /** A field in use that an agent without `status.machines` would ignore. */
-function newerField({ spec: { volumes = [] } }: Guest, machine: GuestMachine): string | undefined {
+function newerField({ spec: { volumes = [] }, status }: Guest, machine: GuestMachine): string | undefined {
   const { networks = [], cdDrives = [] } = machine;
   const uses = {
     "machine.firmware": machine.firmware === "UEFI",
@@ -41,6 +41,8 @@ function newerField({ spec: { volumes = [] } }: Guest, machine: GuestMachine): s
     "machine.networks[].model": networks.some(({ model = "VirtIO" }) => model !== "VirtIO"),
     "machine.networks[].vlan": networks.some(({ vlan }) => vlan !== undefined),
     "volumes[].bus": volumes.some(({ bus = "VirtIO" }) => bus !== "VirtIO"),
+    // Only a machine without a UUID has its devices where such an agent puts them.
+    "status.hardware": status?.hardware?.uuid !== undefined,
   };
   return Object.entries(uses).find(([, isUsed]) => isUsed)?.[0];
 }

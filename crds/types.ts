@@ -2196,6 +2196,11 @@ export interface GuestMachine {
    */
   tpm?: TPMSetting;
   /**
+   * Raise it to give the machine new UEFI variables and a new TPM at its next start, for example if their volumes are
+   * lost. The earlier volumes stay, and count again if it is lowered. Default 1.
+   */
+  stateGeneration?: number;
+  /**
    * Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
    */
   operatingSystem?: MachineOperatingSystem;
@@ -2318,7 +2323,7 @@ export interface GuestCDDrive {
    */
   name: string;
   /**
-   * Name of a GuestImage, or else of a file in the image folder of the host. It is needed at each start, on each node.
+   * Name of a GuestImage, or else of a file in the image folder of the host. Every node fetches it.
    */
   image: string;
   /**
@@ -2629,12 +2634,12 @@ export interface GuestImageSpec {
    */
   url?: string;
   /**
-   * Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL.
+   * Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL. No default.
    */
   digest?: string;
   /**
    * A checksum file that lists the file name of url, such as SHA256SUMS or SHA512SUMS. It is read once, when a node
-   * first needs the image, and again after a change of the spec. Give this or digest.
+   * first needs the image, and again after a change of the spec. Give this or digest. No default.
    */
   checksumURL?: string;
 }
@@ -3989,12 +3994,12 @@ export interface HAPolicySpec {
    */
   groupName?: string;
   /**
-   * How often a failed start is tried again on the same node. Default 1.
+   * How often it is started again on the same node after a failed start or a crash. Default 1.
    */
   maxRestarts: number;
   /**
-   * To how many other nodes it is moved when it does not start. Default 1. Nodes that were tried are not tried again;
-   * the count begins anew after a successful start.
+   * To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are
+   * not tried again; the count begins anew after a successful start, or after crashes, when it has run for five minutes.
    */
   maxRelocations: number;
   /**

@@ -77,7 +77,7 @@ export class Seeds {
         inputs[field] = value;
       } catch (error) {
         const { reason, message } = classify(error);
-        if (!hasRun || reason === "CloudInitDataUnreadable") throw error;
+        if (!hasRun) throw error;
         const note = `${message}. The guest has run before, so it starts without its ${field}`;
         events.event({ regarding: guest, type: "Warning", reason, action: "Start", note });
       }

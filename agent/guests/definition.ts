@@ -1,4 +1,4 @@
-import { bytesOf, type Guest, volumesOf } from "../../crds/index.ts";
+import { bytesOf, type Guest, stateVolumes, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { GuestDefinition, GuestProcess } from "./driver.ts";
 import { SHAPES } from "./shapes.ts";
@@ -29,6 +29,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
     ...{ vmid, volume, storage, sizeBytes: bytesOf(size) },
     ...(bootOrder === undefined ? {} : { bootOrder }),
     ...(bus === undefined ? {} : { bus }),
+    ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : {}),
   }));
   const common = { vmid, cpus: resources.cpu, memoryBytes: bytesOf(resources.memory), volumes };
   for (const shape of SHAPES) {

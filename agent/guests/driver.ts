@@ -15,6 +15,8 @@ export interface GuestProcess extends GuestKey {
 
 export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus"> {
   readonly sizeBytes: number;
+  /** It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds. */
+  readonly isState?: true;
 }
 
 /** The full definition of a guest for its host. Only its driver reads `spec`. */
@@ -81,7 +83,7 @@ export interface Disk {
 
 /** Read-only files of the host that a guest gets beside its disks. */
 export interface Media {
-  /** By the name of the drive. */
+  /** By the name of the drive. A drive without one is empty. */
   readonly cds?: Readonly<Record<string, string>>;
   /** The seed disk of cloud-init. */
   readonly seed?: string;
@@ -100,6 +102,13 @@ export interface StopOptions {
   /** How long the guest may take to shut itself down; 0: it is ended at once. */
   readonly timeoutSeconds: number;
   readonly signal?: AbortSignal;
+}
+
+export interface ReconcileOptions {
+  /** Gives a volume the size of its definition on the storage. */
+  readonly grow: (volume: VolumeDefinition) => Promise<void>;
+  /** Nobody would start the guest again. So if it has failed, it is reset instead of ended. */
+  readonly resetsFailed: boolean;
 }
 
 /** The guests that a driver finds, or expects, on this host. */
@@ -177,9 +186,8 @@ export interface GuestDriver<Spec = unknown> {
 
   /**
    * Brings a running guest in line with its definition as far as that works without a restart, and repairs what the host has changed under it.
-   * @param grow gives a volume the size of its definition on the storage
    */
-  reconcile?(guest: GuestDefinition<Spec>, grow: (volume: VolumeDefinition) => Promise<void>): Promise<GuestDetails>;
+  reconcile?(guest: GuestDefinition<Spec>, options: ReconcileOptions): Promise<GuestDetails>;
 
   /** Why this guest can never run here, whatever its unit does. Undefined: it can. */
   conflict?(guest: Guest): string | undefined;

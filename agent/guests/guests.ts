@@ -11,6 +11,7 @@ import type {
   LetGo,
   StartOptions,
   StopOptions,
+  VolumeDefinition,
 } from "./driver.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";
@@ -94,10 +95,11 @@ export class Guests {
   }
 
   /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */
-  async reconcile(guest: GuestDefinition): Promise<GuestDetails> {
-    const details = await this.#driver(guest).reconcile?.(guest, async (ref) => {
+  async reconcile(guest: GuestDefinition, { resetsFailed = false } = {}): Promise<GuestDetails> {
+    const grow = async (ref: VolumeDefinition) => {
       await storageOf(guest, ref, this.#options.storage).grow(ref, ref.sizeBytes);
-    });
+    };
+    const details = await this.#driver(guest).reconcile?.(guest, { grow, resetsFailed });
     return details ?? { pendingChanges: [], addresses: [] };
   }
 

@@ -22,6 +22,8 @@ export interface GuestHealthOptions {
   readonly log: Logger;
   readonly drivers: Pick<Guests, "reconcile">;
   readonly memory: Pick<HostMemory, "complete">;
+  /** Whether HA starts the guest again when it ends [yes]. */
+  readonly isKeptRunning?: (guest: string) => boolean;
 }
 
 /** What is known of one run of a guest beyond its state. */
@@ -114,7 +116,9 @@ export class GuestHealth {
   async #check(guest: Guest, run: Run): Promise<void> {
     const { clock, drivers, memory, namespace } = this.#options;
     const probe = guest.spec.readinessProbe;
-    const details = await drivers.reconcile(guestDefinition(await memory.complete(guest, true), namespace));
+    const resetsFailed = this.#options.isKeptRunning?.(guest.metadata.name) === false;
+    const definition = guestDefinition(await memory.complete(guest, true), namespace);
+    const details = await drivers.reconcile(definition, { resetsFailed });
     run.details = details;
     if (probe === undefined || clock.elapsedMs() - run.probedAt < (probe.periodSeconds ?? 5) * 1000) return;
     run.probedAt = clock.elapsedMs();

@@ -1,4 +1,3 @@
-import { STATE_VOLUMES } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import type { StorageDriver, VolumeRef } from "../storage/index.ts";
@@ -22,8 +21,8 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
   for (const ref of guest.volumes) {
     const storage = storageOf(guest, ref, find);
     const { path, direct } = await storage.activate(ref, guest.uid);
-    // The size of a TPM's state is swtpm's business. A volume that cannot grow must not keep its guest from starting; the driver reports it.
-    if (ref.volume !== STATE_VOLUMES.tpm) await storage.grow(ref, ref.sizeBytes).catch(() => false);
+    // A volume that cannot grow must not keep its guest from starting; the driver reports it.
+    if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
     const device = path.startsWith("/dev/") ? await deviceNumber(host, path) : undefined;
     disks.push({ volume: ref.volume, path, direct, ...(device === undefined ? {} : { device }) });
   }

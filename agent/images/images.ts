@@ -32,6 +32,8 @@ export interface ImagesOptions {
   readonly log: Logger;
   /** All guests of the cluster. */
   readonly guests: () => readonly Guest[];
+  /** Whether the objects are those of the cluster that this host runs [yes]. */
+  readonly hasObjects?: () => boolean;
 }
 
 type State = Omit<GuestImageNode, "name" | "observedGeneration">;
@@ -87,7 +89,9 @@ export class Images {
     await this.#endOutdated(images);
     const stored = await this.#store.list();
     const states = images.map((image) => this.#stateOf(image, stored.get(keyOf(image)), needed));
-    await this.#sweep(images, [...stored.keys()]);
+    // Objects that were lost may be restored, and an upload cannot be fetched again.
+    if (this.#options.hasObjects?.() === false) this.#unusedSince.clear();
+    else await this.#sweep(images, [...stored.keys()]);
     await Promise.all(images.map((image, at) => this.#report(image, states[at], signal)));
   }
 

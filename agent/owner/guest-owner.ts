@@ -61,7 +61,6 @@ export class GuestOwner {
   readonly #options: GuestOwnerOptions;
   /** By guest, the uids for which the disks on this host have been checked. */
   readonly #given = new Map<string, string>();
-  /** Guests that are being started, or whose disks are being changed. */
   readonly #busy = new Set<string>();
 
   constructor(options: GuestOwnerOptions) {
@@ -87,6 +86,11 @@ export class GuestOwner {
     } finally {
       this.#busy.delete(name);
     }
+  }
+
+  /** Guests that are being started, or whose disks are being changed. */
+  busy(): string[] {
+    return [...this.#busy];
   }
 
   /**
@@ -115,7 +119,7 @@ export class GuestOwner {
     const guest = await permit.confirm(name, command);
     if (await this.#runsHere(guestDefinition(guest, namespace))) return;
     this.#requireOwnVmid(name);
-    const media = (await this.#options.media?.(guest, signal)) ?? {};
+    const media = (await this.#options.media?.(await memory.complete(guest, false), signal)) ?? {};
     const storage = (of: string) => storages.of(of);
     await this.#options.abortReceives(vmidOf(guest));
     await giveAdopted(await memory.complete(guest, false), storage);

@@ -1,52 +1,72 @@
-import type { Guest } from "../../crds/index.ts";
+import type { Guest, GuestCDDrive } from "../../crds/index.ts";
+import type { EventRecorder } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
 import type { Seeds } from "../cloud-init/index.ts";
-import type { Media } from "../guests/index.ts";
+import { type Media, StartRefused } from "../guests/index.ts";
 import type { Images } from "../images/index.ts";
 
 const RESOLVE_WITHIN_MS = 30_000;
-/** A seed may hold secrets. It goes at this many looks in a row without its guest, which is longer than a start takes to be announced. */
-const UNUSED_LOOKS = 30;
+
+export interface MediaParts {
+  readonly node: string;
+  readonly images: Pick<Images, "close" | "look" | "resolve">;
+  readonly seeds: Pick<Seeds, "make" | "remove">;
+  readonly events: Pick<EventRecorder, "event">;
+}
 
 /** The images, CDs and seed disks of this node's guests. */
 export class GuestMedia {
-  readonly #images: Images;
-  readonly #seeds: Seeds;
-  /** For each guest with a seed, at how many looks it had no process. */
-  readonly #unused = new Map<string, number>();
+  readonly #parts: MediaParts;
+  /** Guests that may have a seed on this host. A seed may hold secrets, so it goes with the guest's process. */
+  readonly #seeded = new Set<string>();
 
-  constructor(images: Images, seeds: Seeds) {
-    this.#images = images;
-    this.#seeds = seeds;
+  constructor(parts: MediaParts) {
+    this.#parts = parts;
   }
 
   /** @throws StartRefused while it is not ready */
   image(name: string): Promise<string> {
-    return this.#images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS));
+    return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS));
   }
 
   /** What the guest needs at each start. @throws StartRefused while something is not ready */
   async of(guest: Guest, signal: AbortSignal): Promise<Media> {
     const cds: Record<string, string> = {};
-    for (const { name, image } of guest.spec.machine?.cdDrives ?? [])
-      cds[name] = await this.#images.resolve(image, signal);
-    this.#unused.delete(guest.metadata.name);
-    const seed = await this.#seeds.make(guest);
+    for (const drive of guest.spec.machine?.cdDrives ?? []) {
+      const path = await this.#cd(guest, drive, signal);
+      if (path !== undefined) cds[drive.name] = path;
+    }
+    const seed = await this.#parts.seeds.make(guest);
     if (seed === undefined) return { cds };
-    this.#unused.set(guest.metadata.name, 0);
+    this.#seeded.add(guest.metadata.name);
     return { cds, seed };
   }
 
-  /** Fetches and removes images, and removes unused seeds. @param running guests that have a process here, or are about to */
-  async look(running: ReadonlyMap<string, unknown>, signal: AbortSignal): Promise<void> {
-    for (const name of running.keys()) this.#unused.set(name, 0);
-    for (const [name, looks] of [...this.#unused]) {
-      if (looks < UNUSED_LOOKS) this.#unused.set(name, looks + 1);
-      else if (this.#unused.delete(name)) await this.#seeds.remove(name);
-    }
-    await this.#images.look(signal);
+  /** Fetches and removes images, and removes unused seeds. @param active guests that have a process here, or are being started */
+  async look(active: () => readonly string[], signal: AbortSignal): Promise<void> {
+    for (const name of active()) this.#seeded.add(name);
+    for (const name of [...this.#seeded])
+      if (!active().includes(name) && this.#seeded.delete(name)) await this.#parts.seeds.remove(name);
+    await this.#parts.images.look(signal);
   }
 
   close(): Promise<void> {
-    return this.#images.close();
+    return this.#parts.images.close();
+  }
+
+  /** An installer that was left in its drive must not keep a guest down. Undefined: the drive stays empty. */
+  async #cd(guest: Guest, { name, image }: GuestCDDrive, signal: AbortSignal): Promise<string | undefined> {
+    const { node, images, events } = this.#parts;
+    try {
+      return await images.resolve(image, signal);
+    } catch (error) {
+      const hadDrive = guest.status?.hardware?.devices.some((device) => device.name === `cd/${name}`) === true;
+      const isOnItsWay = error instanceof StartRefused && error.cause === undefined;
+      if (!hadDrive || signal.aborted || (isOnItsWay && guest.status?.lastNodeName === node)) throw error;
+      const { reason, message } = classify(error);
+      const note = `${message}. The guest starts with its CD drive "${name}" empty`;
+      events.event({ regarding: guest, type: "Warning", reason, action: "Start", note });
+      return undefined;
+    }
   }
 }

@@ -8,6 +8,7 @@ import {
   newVolumes,
   nodeOfDisk,
   PROVISIONED_ANNOTATION,
+  stateVolumes,
   volumesOf,
 } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
@@ -160,5 +161,8 @@ function missingDisk(guest: Guest, volume: string, node: string): string {
     lastOn === node
       ? "the guest last ran with it here. Was it renamed?"
       : `it was not completely replicated yet, or was renamed. Its data are on ${lastOn}.`;
-  return `${lost}; ${why} If they are lost for good, put a volume with another name in its place, which gets an empty disk`;
+  const remedy = Object.values(stateVolumes(guest.spec.machine)).includes(volume)
+    ? "raise machine.stateGeneration, which gives it new UEFI variables and a new TPM"
+    : "put a volume with another name in its place, which gets an empty disk";
+  return `${lost}; ${why} If they are lost for good, ${remedy}`;
 }

@@ -95,8 +95,11 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
     const common = { drive, serial: name.slice(0, 20), "write-cache": "on", werror: "stop" };
     return { before: json("-blockdev", node), settings: { ...diskModel(device), ...common } };
   }
-  if (kind === "cd")
-    return { before: readOnlyNode(drive, required(backends.media.cds?.[name])), settings: { driver: "ide-cd", drive } };
+  if (kind === "cd") {
+    const image = backends.media.cds?.[name];
+    if (image === undefined) return { settings: { driver: "ide-cd" } };
+    return { before: readOnlyNode(drive, image), settings: { driver: "ide-cd", drive } };
+  }
   // Not a CD: the kernels of cloud images have no SATA driver.
   if (kind === "seed")
     return {

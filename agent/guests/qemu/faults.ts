@@ -2,12 +2,13 @@ import type { Clock } from "../../../lib/clock.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestFault, GuestKey } from "../driver.ts";
 import { guestId } from "../names.ts";
+import { pollUntil } from "./answer-within.ts";
 import type { Monitors } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 
 /** Holds a file with QEMU's last state for each machine that was ended for a failure. */
 const FAILED = "/run/quorate/failed";
-/** A write that is repeated fails again within this time, or has worked. */
+/** A fault is shown for this long after the machine was resumed. A write that is repeated fails again within that time, or has worked. */
 const RETRY_MS = 2_000;
 
 /** The states of QEMU from which a machine does not go on. */
@@ -52,11 +53,19 @@ export class Faults {
     return isRetrying ? retried.fault : FAILURES.get(said);
   }
 
-  /** Lets a machine repeat the write that failed. If that fails again, the machine pauses again. */
-  async retry(key: GuestKey): Promise<void> {
+  /** Lets a machine repeat the write that failed, or resets one that has failed. Leaves any other as it is. @param said QEMU's run state */
+  async resume(key: GuestKey, said: string): Promise<void> {
+    const fault = said === "io-error" ? await this.#writeFault(key) : FAILURES.get(said);
+    if (fault === undefined) return;
+    this.#retried.set(guestId(key), { at: this.#clock.elapsedMs(), fault });
     await this.#monitors.with(key, async (qmp) => {
-      const fault = this.#describe(key, await qmp.command("query-block"));
-      this.#retried.set(guestId(key), { at: this.#clock.elapsedMs(), fault });
+      const isStillFailed = async () =>
+        FAILURES.has(((await qmp.command("query-status")) as { status: string }).status);
+      if (FAILURES.has(said)) {
+        await qmp.command("system_reset");
+        // QEMU resets after it has answered.
+        await pollUntil(this.#clock, async () => !(await isStillFailed()), RETRY_MS);
+      }
       await qmp.command("cont");
     });
   }

@@ -82,6 +82,8 @@ test("a machine that ran without a record keeps its addresses, its CPU and its l
   const slotOf = (name) => hardware.devices.find((device) => device.name === name).slot;
   assert.deepEqual(["rng", "volume/root", "network/lan"].map(slotOf), [1, 2, 3]);
   assert.deepEqual([hardware.machineType, hardware.cpuModel, hardware.uuid], ["pc-q35-7.2", "host", undefined]);
+  const duringUpgrade = plan(guest, releasedHardware(object({ volumes: [{ name: "root" }] })), recent, [undefined]);
+  assert.equal(duringUpgrade.machineType, "q35", "no version while a node does not say which it has");
 });
 
 test("a host's record outlasts a lost or older status, and is given to no other guest", async () => {

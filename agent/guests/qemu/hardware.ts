@@ -40,8 +40,8 @@ interface Wanted {
 export interface HardwareFacts {
   /** What this host offers. */
   readonly own: NodeMachines;
-  /** What the other nodes offer. */
-  readonly others: readonly NodeMachines[];
+  /** What the other nodes offer. Undefined for one that does not report it. */
+  readonly others: readonly (NodeMachines | undefined)[];
   /** Size of the variable store of the UEFI that it gets here. */
   readonly uefiVariablesBytes?: number | undefined;
   readonly newUuid: () => string;
@@ -52,7 +52,9 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
   const { hardware: before, machineType, cpuModel } = guest.spec;
   const uuid = before === undefined ? facts.newUuid() : before.uuid;
   const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
-  const recordedType = before?.machineType === ANY_Q35 ? undefined : before?.machineType;
+  // A machine that any node could run must not get a type that one of them may lack.
+  const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
+  const recordedType = canChoose ? undefined : before?.machineType;
   const hardware: GuestHardware = {
     revision: before?.revision ?? 0,
     machineType: machineType ?? recordedType ?? shared(facts, (node) => node.machineTypes) ?? ANY_Q35,
@@ -137,7 +139,7 @@ function slots(bus: Address["bus"], first: number, last: number): Address[] {
 
 /** The first of this host's choices that all nodes share, or else its own first. */
 function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => string[] | undefined): string | undefined {
-  const offers = others.map(of).filter((offer) => offer !== undefined && offer.length > 0);
+  const offers = others.map((node) => node && of(node)).filter((offer) => offer !== undefined && offer.length > 0);
   const choices = of(own) ?? [];
   return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
 }

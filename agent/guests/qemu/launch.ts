@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { lackingHardware, type NodeMachines } from "../../../crds/index.ts";
+import { lackingHardware, type NodeMachines, stateVolumes } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Disk, StartOptions } from "../driver.ts";
@@ -12,7 +12,7 @@ import type { GuestUser, GuestUsers } from "./guest-user.ts";
 import { planHardware } from "./hardware.ts";
 import { checkDefinition, qemuArguments, type Setup } from "./qemu-args.ts";
 import { makeRuntimeFolder } from "./runtime-folder.ts";
-import { type Machine, stateVolumes } from "./shape.ts";
+import type { Machine } from "./shape.ts";
 import { writeStarted } from "./started.ts";
 import type { MachineSupport } from "./support.ts";
 import { plug, requireBridge, tapsOf } from "./taps.ts";
@@ -27,7 +27,7 @@ export interface LaunchParts {
   readonly confinement: HostConfinement;
   readonly users: GuestUsers;
   readonly tpms: Tpms;
-  readonly otherNodes: () => readonly NodeMachines[];
+  readonly otherNodes: () => readonly (NodeMachines | undefined)[];
   readonly translationBufferMiB: number | undefined;
 }
 

@@ -85,7 +85,7 @@ describe("a machine's hardware", { skip }, () => {
       const cdDrives = many(4, (name) => ({ name, image: "cd" }));
       const networks = many(16, (name, i) => ({ name, bridge: "br0", model: i % 4 === 0 ? "E1000e" : "VirtIO" }));
       const spec = { networks, cdDrives, cloudInit: {}, agent: "Enabled", operatingSystem: "Windows" };
-      const cds = Object.fromEntries(cdDrives.map(({ name }) => [name, "/run/cd.iso"]));
+      const cds = Object.fromEntries(cdDrives.slice(1).map(({ name }) => [name, "/run/cd.iso"]));
       const sectors = { [volumes[15].volume]: printingSector("the last one") };
       const { hardware } = await start(testMachine({ volumes, spec }), sectors, { cds, seed: "/run/seed/disk" });
       await consoleSays("the last one");
@@ -117,7 +117,11 @@ describe("a machine's hardware", { skip }, () => {
 
   if (LONG)
     test("has UEFI with Secure Boot and a TPM, which write their state to volumes", async () => {
-      const volumes = [volume("root"), volume("uefi-secure-vars"), volume("tpm-state", { sizeBytes: 4 * MIB })];
+      const volumes = [
+        volume("root"),
+        volume("uefi-secure-vars"),
+        volume("tpm-state", { sizeBytes: 4 * MIB, isState: true }),
+      ];
       const guest = testMachine({ volumes, spec: { firmware: "UEFI", secureBoot: "Enabled", tpm: "Enabled" } });
       const { disks, hardware } = await start(guest);
       await consoleSays("BdsDxe");
@@ -221,6 +225,16 @@ describe("a machine that does not work", { skip }, () => {
     const data = (await host.readFile(disks[0].path)).subarray(32_768, 101 * 32_768);
     assert.ok(data.every((byte, i) => byte === (i >> 15) + 1));
     await until("no fault", async () => (await stateOf(guest)).fault === undefined);
+  });
+
+  test("is reset where nobody would start it again", async () => {
+    // mov dx,0x3f8; mov al,'#'; out dx,al; then a panic
+    await start(guest, { root: bootSector("baf803b023eeba0505b001eef4") });
+    await until("the failure", async () => (await stateOf(guest)).fault?.reason === "Panicked", 120_000);
+    const { pid } = await stateOf(guest);
+    await guests.reconcile(guest, { resetsFailed: true });
+    await until("its second boot", async () => (await consoleText()).split("#").length > 2, 120_000);
+    assert.equal((await stateOf(guest)).pid, pid);
   });
 
   for (const [reason, code] of [

@@ -1,9 +1,10 @@
 import type { MachineAccelerator } from "../../../crds/index.ts";
+import { stateVolumes } from "../../../crds/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
 import { type Backends, deviceArguments, fileNode, json, readOnlyNode } from "./device-args.ts";
 import type { Uefi } from "./firmware.ts";
 import { HELD_MONITOR, SHARED_MONITOR } from "./monitors.ts";
-import { type Machine, type MachineSpec, stateVolumes } from "./shape.ts";
+import type { Machine, MachineSpec } from "./shape.ts";
 import { TPM_SOCKET } from "./tpm.ts";
 
 /** All that a machine is started with beside its definition. */

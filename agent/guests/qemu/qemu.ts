@@ -1,4 +1,5 @@
 import type { Guest, NodeMachines } from "../../../crds/index.ts";
+import { stateVolumes } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
@@ -11,11 +12,11 @@ import type {
   GuestProcess,
   GuestState,
   GuestStatus,
+  ReconcileOptions,
   StartOptions,
   StopOptions,
   Suspects,
   VolumeContent,
-  VolumeDefinition,
 } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
@@ -30,7 +31,7 @@ import { Monitors } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 import { Reconciler } from "./reconcile.ts";
 import { cutConsoleLog, lastWords } from "./runtime-folder.ts";
-import { bootVolumes, type Machine, type MachineSpec, machineProcess, stateVolumes } from "./shape.ts";
+import { bootVolumes, type Machine, type MachineSpec, machineProcess } from "./shape.ts";
 import { SnapshotHolds } from "./snapshot-holds.ts";
 import { readStarted, removeStarted, startedMachines } from "./started.ts";
 import { MachineSupport, type SupportOptions } from "./support.ts";
@@ -40,8 +41,8 @@ import { Tpms } from "./tpm.ts";
 export interface QemuOptions extends SupportOptions {
   /** Default: one of its own. */
   readonly support?: MachineSupport;
-  /** What the other nodes have for machines [none]. A new machine gets hardware that all of them can run. */
-  readonly otherNodes?: () => readonly NodeMachines[];
+  /** What each node reports that it has for machines [none]. A new machine gets hardware that all of them can run. */
+  readonly otherNodes?: () => readonly (NodeMachines | undefined)[];
   /** Called when a machine stops, resumes or ends. With it, the driver holds one connection to each machine: only the node's agent may give it. */
   readonly onEvent?: () => void;
   /** For translated code, 32 to 512; TCG only. Default: half the machine's memory. */
@@ -195,16 +196,16 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     await this.#cleanUp(guest);
   }
 
-  /** Also ends a machine that has failed for good, and lets one go on that a failed write has paused. */
-  async reconcile(guest: Machine, grow: (volume: VolumeDefinition) => Promise<void>): Promise<GuestDetails> {
+  /** Also ends or resets a machine that has failed, and lets one go on that a failed write has paused. */
+  async reconcile(guest: Machine, { grow, resetsFailed }: ReconcileOptions): Promise<GuestDetails> {
     const said = await this.#turns.run(guestId(guest), async () => {
       const said = await this.#runState(guest);
-      if (!(await this.#faults.record(guest, said))) return said;
+      if (resetsFailed || !(await this.#faults.record(guest, said))) return said;
       await this.stop(guest, { timeoutSeconds: 0 });
       return undefined;
     });
     if (said === undefined) return { pendingChanges: [], addresses: [] };
-    if (said === "io-error") await this.quiesce.whenFree(guest, () => this.#faults.retry(guest));
+    if (said !== "running") await this.quiesce.whenFree(guest, () => this.#faults.resume(guest, said));
     return this.#reconciler.reconcile(guest, grow);
   }
 

@@ -1,4 +1,4 @@
-import { type GuestHardware, type GuestMachine, STATE_VOLUMES } from "../../../crds/index.ts";
+import { type GuestHardware, type GuestMachine, stateVolumes } from "../../../crds/index.ts";
 import type { GuestDefinition, GuestKey, GuestProcess, GuestShape, VolumeDefinition } from "../driver.ts";
 import { unitOf } from "../names.ts";
 
@@ -19,14 +19,6 @@ export const MACHINE: GuestShape<MachineSpec> = {
     service === undefined && machine?.driver === "QEMU" ? machineProcess({ namespace, name }) : undefined,
   spec: ({ spec, status }) => ({ ...spec.machine, ...(status?.hardware && { hardware: status.hardware }) }),
 };
-
-/** The names of the volumes with the machine's UEFI variables and the state of its TPM, where it has those. */
-export function stateVolumes({ firmware, secureBoot, tpm }: MachineSpec): { uefi?: string; tpm?: string } {
-  return {
-    ...(firmware === "UEFI" && { uefi: secureBoot === "Enabled" ? STATE_VOLUMES.secureBoot : STATE_VOLUMES.uefi }),
-    ...(tpm === "Enabled" && { tpm: STATE_VOLUMES.tpm }),
-  };
-}
 
 /** The volumes that the machine sees as disks. */
 export function diskVolumes({ volumes, spec }: Machine): VolumeDefinition[] {

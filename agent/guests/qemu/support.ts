@@ -75,6 +75,9 @@ export class MachineSupport {
 
   /** @throws QuorateError ToolMissing */
   async require(guest: string, { tpm }: MachineSpec): Promise<Support> {
+    // /dev/kvm may have appeared since.
+    if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
+      this.#emulator = undefined;
     const offer = await this.look(0);
     if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
     if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "swtpm for its TPM", "swtpm");
@@ -99,16 +102,21 @@ export class MachineSupport {
   }
 
   async #findEmulator(): Promise<(Emulator & { ioUring: boolean }) | undefined> {
-    const { accelerator = "Auto", host } = this.#options;
-    const mayKvm = machine() === "x86_64" && (await host.folders.isThere("/dev/kvm"));
-    const accelerators: MachineAccelerator[] =
-      accelerator !== "Auto" ? [accelerator] : mayKvm ? ["KVM", "TCG"] : ["TCG"];
+    const { host } = this.#options;
+    const accelerators = await this.#accelerators();
     for (const emulator of EMULATORS)
       for (const each of accelerators) {
         const found = await ask(host, emulator, each);
         if (found !== undefined) return { ...found, ioUring: await hasIoUring(host, emulator) };
       }
     return undefined;
+  }
+
+  /** Those that are worth a try, the best first. */
+  async #accelerators(): Promise<MachineAccelerator[]> {
+    const { accelerator = "Auto", host } = this.#options;
+    if (accelerator !== "Auto") return [accelerator];
+    return machine() === "x86_64" && (await host.folders.isThere("/dev/kvm")) ? ["KVM", "TCG"] : ["TCG"];
   }
 
   async #canOpen(device: string): Promise<boolean> {

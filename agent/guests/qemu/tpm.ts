@@ -2,7 +2,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestFault, GuestKey } from "../driver.ts";
-import { guestId, invalid, runtimeFolder } from "../names.ts";
+import { guestId, invalid, unitOf as machineUnit, runtimeFolder } from "../names.ts";
 import { HostUnits } from "../units.ts";
 import { pollUntil } from "./answer-within.ts";
 import { lastWords } from "./runtime-folder.ts";
@@ -28,8 +28,16 @@ export class Tpms {
     if (state.includes(",")) throw invalid(`swtpm cannot open ${state}; use a storage without a comma in its path`);
     const folder = runtimeFolder(key);
     const options = ["--tpmstate", `backend-uri=file://${state}`, "--ctrl", `type=unixio,path=${TPM_SOCKET}`];
+    // At a shutdown of the host, it must outlast its machine.
+    const own = [`Before=${machineUnit(key)}`, "CollectMode=inactive-or-failed"];
     await this.#units.start({
-      ...{ name: unitOf(key), description: `TPM of Quorate guest ${guestId(key)}`, folder, log: "tpm.log", properties },
+      ...{
+        name: unitOf(key),
+        description: `TPM of Quorate guest ${guestId(key)}`,
+        folder,
+        log: "tpm.log",
+        properties: [...properties, ...own],
+      },
       command: [...prefix, "swtpm", "socket", "--tpm2", "--terminate", ...options],
     });
     const listens = async () => (await this.#host.folders.list(folder)).includes(TPM_SOCKET);

@@ -147,8 +147,8 @@ spec:
                   message: only a machine has buses; remove bus
                 - rule: >-
                     !has(self.machine) || !((has(self.machine.firmware) && self.machine.firmware == 'UEFI') || (has(self.machine.tpm) &&
-                    self.machine.tpm == 'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v, v.name in
-                    ['uefi-vars', 'uefi-secure-vars', 'tpm-state']))
+                    self.machine.tpm == 'Enabled')) || (has(self.volumes) && self.volumes.size() > 0 && !self.volumes.exists(v,
+                    v.name.matches('^(uefi-vars|uefi-secure-vars|tpm-state)(-[2-9])?$')))
                   fieldPath: .volumes
                   message: >-
                     UEFI and a TPM keep their state beside the first volume, as uefi-vars, uefi-secure-vars and tpm-state; give the machine a volume,
@@ -559,6 +559,14 @@ spec:
                         - Enabled
                         - Disabled
                       description: A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default Disabled.
+                    stateGeneration:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 9
+                      description: >-
+                        Raise it to give the machine new UEFI variables and a new TPM at its next start, for example if their volumes are lost. The
+                        earlier volumes stay, and count again if it is lowered. Default 1.
                     operatingSystem:
                       title: MachineOperatingSystem
                       type: string
@@ -614,7 +622,7 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 128
-                            description: Name of a GuestImage, or else of a file in the image folder of the host. It is needed at each start, on each node.
+                            description: Name of a GuestImage, or else of a file in the image folder of the host. Every node fetches it.
                             x-kubernetes-validations:
                               - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                                 message: not the name of an image; write a name such as debian-13-netinst, not a path
@@ -910,7 +918,7 @@ spec:
                   description: What is wrong with it and what to do.
                 volumes:
                   type: array
-                  maxItems: 35
+                  maxItems: 59
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name

@@ -79,7 +79,7 @@ spec:
                 digest:
                   type: string
                   maxLength: 135
-                  description: Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL.
+                  description: Digest of the file as it is downloaded or uploaded, sha256:HEX or sha512:HEX. Give this or checksumURL. No default.
                   x-kubernetes-validations:
                     - rule: self.matches('^(sha256:[0-9a-fA-F]{64}|sha512:[0-9a-fA-F]{128})$')
                       message: "not a digest; write sha256: and the 64 digits that sha256sum prints, or sha512: and the 128 of sha512sum"
@@ -88,7 +88,7 @@ spec:
                   maxLength: 2048
                   description: >-
                     A checksum file that lists the file name of url, such as SHA256SUMS or SHA512SUMS. It is read once, when a node first needs the
-                    image, and again after a change of the spec. Give this or digest.
+                    image, and again after a change of the spec. Give this or digest. No default.
                   x-kubernetes-validations:
                     - rule: self.matches('^https?://[^/@?#]+([/?].*)?$') && self.matches('^[!-~]+$')
                       message: not a URL to download from; write one that begins with https:// or http://, without blanks, user and password

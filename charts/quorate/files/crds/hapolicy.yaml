@@ -166,7 +166,7 @@ spec:
                   minimum: 0
                   maximum: 100
                   default: 1
-                  description: How often a failed start is tried again on the same node. Default 1.
+                  description: How often it is started again on the same node after a failed start or a crash. Default 1.
                 maxRelocations:
                   type: integer
                   format: int32
@@ -174,8 +174,8 @@ spec:
                   maximum: 100
                   default: 1
                   description: >-
-                    To how many other nodes it is moved when it does not start. Default 1. Nodes that were tried are not tried again; the count begins
-                    anew after a successful start.
+                    To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are not tried again; the count begins
+                    anew after a successful start, or after crashes, when it has run for five minutes.
                 recoveryPriority:
                   type: integer
                   format: int32
