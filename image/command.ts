@@ -1,4 +1,5 @@
 import { existsSync, statSync } from "node:fs";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { QuorateError } from "../lib/errors.ts";
 import { buildImage, writeRoot } from "./index.ts";
@@ -34,7 +35,7 @@ try {
 function newFolder(path: string): string {
   if (path === "" || existsSync(path))
     throw new QuorateError("InvalidPath", `--root "${path}": name a folder that does not exist yet`);
-  return path;
+  return resolve(path);
 }
 
 async function make(tag: string | undefined, pathOnly: boolean): Promise<void> {
