@@ -131,15 +131,17 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
       () => put("ReplicationJob", "web1.n2", { guestName: "web1", targetNodeName: "n2" }),
       () => setStatus("replicationjob/web1.n2", { lastSyncTime: "2030-01-01T00:00:00Z" }),
     );
-    const lines = [
-      "node     n1",
-      "image    debian-13",
-      "disks    root, 10Gi on tank",
-      "start    on n1",
-      "copies   on n2",
-    ];
-    assert.deepEqual(silent, { lines, addresses: undefined });
-    const answered = await followed(() => setStatus("guest/web1", { addresses: ["192.0.2.7"] }));
-    assert.deepEqual(answered, { lines: [...lines, "address  192.0.2.7"], addresses: ["192.0.2.7"] });
+    const started = ["node     n1", "image    debian-13"];
+    const [disks, running] = ["disks    root, 10Gi on tank", "start    on n1"];
+    const copying = ["copies   choosing nodes", "copies   to n2: starting"];
+    const copied = ["copies   on n2", "address  waiting for the machine to boot, and its guest agent to answer"];
+    assert.deepEqual(silent, {
+      lines: [...started, "disks    creating root, 10Gi on tank", disks, running, ...copying, ...copied],
+      addresses: undefined,
+    });
+    assert.deepEqual(await followed(() => setStatus("guest/web1", { addresses: ["192.0.2.7"] })), {
+      lines: [...started, disks, running, ...copied, "address  192.0.2.7"],
+      addresses: ["192.0.2.7"],
+    });
   });
 });

@@ -1,6 +1,13 @@
 /** Reads the cluster, and creates all objects of a machine or none. */
 import { byAge, CLUSTER_NODES, CLUSTERS, GUEST_IMAGES, HA_POLICIES, REPLICATION_POLICIES } from "../../crds/index.ts";
-import { ConflictError, ForbiddenError, type KubeApi, type KubeObject, type ResourceType, UnreachableError } from "../../kube/index.ts";
+import {
+  ConflictError,
+  ForbiddenError,
+  type KubeApi,
+  type KubeObject,
+  type ResourceType,
+  UnreachableError,
+} from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Surroundings } from "./checks.ts";
 import { GUEST_LABEL, type NewObject } from "./objects.ts";

@@ -29,6 +29,7 @@ export async function follow(
   const beganMs = clock.elapsedMs();
   const told = new Set<string>();
   let lastDoneMs = 0;
+  let awaited = "";
   for (; ; await clock.sleep(LOOK_EVERY_MS)) {
     const tookMs = clock.elapsedMs() - beganMs;
     const isLate = tookMs >= timeoutMs;
@@ -52,8 +53,15 @@ export async function follow(
       const what = failed === undefined ? `is not ready after ${duration(tookMs)}` : "is not ready";
       throw new QuorateError("GuestNotReady", `Guest "${request.name}" ${what}: ${name}: ${text}`);
     }
-    printer.progress(line(open));
+    // What is waited for is said once; after that only its figures change.
+    if (withoutFigures(open.text) !== withoutFigures(awaited)) printer.line(line(open));
+    else if (open.text !== awaited) printer.progress(line(open));
+    awaited = open.text;
   }
+}
+
+function withoutFigures(text: string): string {
+  return text.replace(/\d[\d.ms]*( [KMGT]?i?B)?/g, "");
 }
 
 async function look(client: Api, { namespace, name, image: imageName }: Request): Promise<Seen> {

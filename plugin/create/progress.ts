@@ -67,8 +67,8 @@ function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };
   const ready = findCondition(guest, "Ready");
-  // A reason that only repeats the state names no cause.
-  if (ready === undefined || ready.reason === guest.status?.state) return undefined;
+  // A reason that only repeats the state names no cause, and the image has a step of its own.
+  if (ready === undefined || [guest.status?.state, "ImageNotReady"].includes(ready.reason)) return undefined;
   return { name: "start", state: "Waiting", text: ready.message };
 }
 
