@@ -1,20 +1,34 @@
 /**
- * `make demo`: from nothing to a failover, on this machine, with the seconds each step took. Leaves the lab up.
+ * `make demo`: from nothing to the failover of a Debian that serves HTTP, on this machine, with the seconds each step took. Leaves the lab up.
  *
- * usage: node e2e/demo.ts [--name NAME] [--hosts 3|2]
+ * usage: node e2e/demo.ts [--name NAME] [--hosts 3|2] [--image-url URL]
  *
  * With two hosts, a third Kubernetes node is no host of the cluster: an outside vote comes from there.
  */
+import { createHash } from "node:crypto";
+import { existsSync, renameSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { findLab, labUp, tearDown, waitFor } from "../lab/index.ts";
+import { ensureDebianGuest, findLab, type LabHost, labUp, run, tearDown, waitFor } from "../lab/index.ts";
 import { Installed } from "../lab/installed/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { classify } from "../lib/errors.ts";
+import { cacheFolder } from "../tools/index.ts";
+
+/** Static, because a published image has no guest agent that would report it. */
+const ADDRESS = "10.6.2.200";
+const NOTES = `http://${ADDRESS}/`;
+const PATIENCE_MS = 20 * 60_000;
 
 const { values } = parseArgs({
-  options: { name: { type: "string", default: "demo" }, hosts: { type: "string", default: "3" } },
+  options: {
+    name: { type: "string", default: "demo" },
+    hosts: { type: "string", default: "3" },
+    "image-url": { type: "string", default: "" },
+  },
 });
-const { name } = values;
+const { name, "image-url": imageUrl } = values;
+const image = imageUrl === "" ? "debian-13" : "published";
 const isPair = values.hosts === "2";
 const folder = isPair ? "examples/two-hosts" : "examples";
 const began = systemClock.elapsedMs();
@@ -34,8 +48,23 @@ async function step<T>(what: string, work: () => Promise<T>): Promise<T> {
   return result;
 }
 
-async function demo(): Promise<void> {
-  const progress = (line: string) => say(`    ${line}`);
+const progress = (line: string) => say(`    ${line}`);
+
+/** The lab reaches no network, so this machine fetches a published image, once. */
+async function download(url: string): Promise<string> {
+  const file = join(
+    cacheFolder("lab-guests"),
+    `published-${createHash("sha256").update(url).digest("hex").slice(0, 12)}`,
+  );
+  if (existsSync(file)) return file;
+  progress(`downloading ${url}`);
+  const curl = ["curl", "--fail", "--silent", "--show-error", "--location", "--output", `${file}.part`, "--url", url];
+  await run(curl, { timeoutMs: 3_600_000 });
+  renameSync(`${file}.part`, file);
+  return file;
+}
+
+async function setUp(): Promise<Installed> {
   if (findLab(name) !== undefined) {
     say(`the lab "${name}" of an earlier demo is up: it is ended first`);
     await tearDown(name);
@@ -43,78 +72,105 @@ async function demo(): Promise<void> {
   const lab = await step("three hosts and a control plane (built and installed where missing)", () =>
     labUp({ hosts: 3, name, services: isPair, prebuilt: true, onReset: { reboot: false, delaySeconds: 0 }, progress }),
   );
-  const kubectl = `kubectl --kubeconfig ${lab.kubeconfig}`;
   const installed = await step("build the image, helm install quorate charts/quorate", () =>
     Installed.install(lab, { progress, values: isPair ? ["qnetd.enabled=true"] : [] }),
   );
-  await step(`kubectl apply -f ${folder}/, until corosync is quorate and web1 runs`, async () => {
-    await installed.applyExamples(undefined, { folder, ...(isPair ? { hosts: ["n1", "n2"] } : {}) });
+  await step(`the GuestImage ${image}, on the lab's web server`, async () => {
+    const file = imageUrl === "" ? (await ensureDebianGuest(progress)).disk : await download(imageUrl);
+    await installed.offerImage(image, file);
+  });
+  await step(`the Cluster and its nodes from ${folder}/, until corosync is quorate`, async () => {
+    await installed.applyExamples((object) => (["Cluster", "ClusterNode"].includes(object.kind) ? object : undefined), {
+      folder,
+      ...(isPair ? { hosts: ["n1", "n2"] } : {}),
+    });
     await installed.untilQuorate(90_000);
     if (isPair) await installed.untilCondition("QDeviceConnected", 90_000);
-    await installed.untilRunning("web1", 90_000, "n1");
   });
-  await step(`kubectl diff -f ${folder}/: nothing`, () => installed.requireNoDiff(folder));
-  const from = lab.host("n1");
-  const note = `written on n1 at ${new Date().toISOString()}`;
-  await step("write a note inside the guest, replicate it to n2", async () => {
-    await installed.inGuest(from, "web1", `echo '${note}' > /data/note && sync`, 60_000);
-    await installed.replicate("web1.n2");
-  });
-  say(`\n$ ${kubectl} get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
+  return installed;
+}
 
-  const before = await installed.resource();
-  const cutAt = systemClock.elapsedMs();
-  await step("cut every cable of n1, until web1 is started on another host", async () => {
-    await from.cut();
-    await waitFor(
-      async () => (await installed.resource()).status?.nodeName !== before.status?.nodeName,
-      60_000,
-      "web1 to be recovered",
-      { intervalMs: 100 },
-    );
-    await installed.untilRunning("web1", 60_000);
+/** Runs the plugin, and shows the command and its output. */
+async function plugin(installed: Installed, ...words: string[]): Promise<void> {
+  say(`$ kubectl quorate ${words.join(" ")} -n lab`);
+  for await (const line of installed.startPlugin(words, { timeout: PATIENCE_MS }).iterable({ from: "stdout" }))
+    say(line);
+}
+
+async function replicate(installed: Installed): Promise<void> {
+  for (const { metadata } of await installed.jobs()) await installed.replicate(metadata.name, PATIENCE_MS);
+}
+
+async function createMachine(installed: Installed, key: string): Promise<void> {
+  await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
+  const flags = [
+    `--image ${image} --memory 512Mi --disk 4Gi --node n1 --bridge br0 --address ${ADDRESS}/24`,
+    `--user demo --user-data examples/notes.cloud-config --ha --copies 1${imageUrl === "" ? "" : " --no-guest-agent"}`,
+  ].flatMap((line) => line.split(" "));
+  await step("create a machine under HA, with a copy on another host", () =>
+    plugin(installed, "create", "guest", "web1", ...flags, "--ssh-key", `${key}.pub`),
+  );
+  await step(`it boots, and cloud-init sets up a web server: until ${NOTES} answers`, () =>
+    installed.untilAnswer(NOTES, PATIENCE_MS),
+  );
+}
+
+/** @returns its summary */
+async function failOver(installed: Installed, from: LabHost): Promise<string> {
+  const note = `written on ${from.name} at ${new Date().toISOString()}`;
+  await step(`a client writes a note to ${NOTES}, and the disk is replicated`, async () => {
+    await waitFor(() => installed.lab.request(NOTES, note), PATIENCE_MS, "the note to be taken");
+    await replicate(installed);
   });
-  const failover = (systemClock.elapsedMs() - cutAt) / 1000;
-  const resource = await installed.resource();
-  const to = lab.host(resource.status?.nodeName ?? "n2");
-  const found = await step(`read the note inside the guest, now on ${to.name}`, () =>
-    installed.inGuest(to, "web1", "cat /data/note", 60_000),
-  );
-  if (found !== note) throw new Error(`the note is "${found}", not "${note}"`);
-  say(`    ${found}`);
-  await step(`kubectl diff -f ${folder}/: still nothing, though web1 is on another host`, () =>
-    installed.requireNoDiff(folder),
-  );
-  const ending = isPair ? "web1 has a copy there again" : "web1 is at home again";
-  await step(`give n1 its power and cables back, until ${ending}`, async () => {
+  say(`\n$ kubectl get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
+  const cutAt = systemClock.elapsedMs();
+  const sinceCut = () => ((systemClock.elapsedMs() - cutAt) / 1000).toFixed(1);
+  const to = await step(`cut every cable of ${from.name}, until web1 is started on another host`, async () => {
+    await from.cut();
+    const elsewhere = async () => {
+      const { state, lastNodeName } = (await installed.guest()).status ?? {};
+      return state === "Running" && lastNodeName !== from.name && lastNodeName;
+    };
+    return waitFor(elsewhere, PATIENCE_MS, "web1 to be recovered", { intervalMs: 250 });
+  });
+  const started = sinceCut();
+  await step(`it boots on ${to}: until the client reads the note at the same address`, async () => {
+    const found = await installed.untilAnswer(NOTES, PATIENCE_MS);
+    if (found !== note) throw new Error(`the note is "${found}", not "${note}"`);
+    progress(found);
+  });
+  return `Failover: ${started} s from the cut to the start on ${to}, ${sinceCut()} s to the first answer, with the note.`;
+}
+
+async function demo(): Promise<void> {
+  const installed = await setUp();
+  const { lab } = installed;
+  const [from, key] = [lab.host("n1"), join(dirname(lab.kubeconfig), "ssh-key")];
+  await createMachine(installed, key);
+  const failover = await failOver(installed, from);
+  await step("give n1 its power and cables back, until web1 has a copy again", async () => {
     await from.heal();
     await from.powerOn();
-    if (isPair) await installed.replicate("web1.n2");
-    else await installed.untilRunning("web1", 180_000, from.name);
+    await replicate(installed);
   });
   await step("what web1 wrote on n1 after the last replication is kept there", async () => {
-    const [point] = await installed.untilRecoveryPoints(from.name, 1);
-    const name = point?.metadata.name ?? "";
-    for (const verb of [[], ["diff", name], ["close", name]]) {
-      const words = ["recovery-points", ...verb];
-      say(`$ kubectl quorate ${words.join(" ")} -n lab\n${await installed.plugin(...words)}`);
-    }
+    await installed.untilRecoveryPoints(from.name, 1);
+    await plugin(installed, "recovery-points");
   });
-  say(`\n$ ${kubectl} get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
-  say(
-    `$ ${kubectl} get events -n lab\n${await installed.kubectl(["get", "events", "--sort-by=.metadata.creationTimestamp"])}`,
-  );
+  say(`\n$ kubectl get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
 
   say("seconds");
   for (const { what, seconds } of steps) say(`${seconds.toFixed(1).padStart(8)}  ${what}`);
   say(`${((systemClock.elapsedMs() - began) / 1000).toFixed(1).padStart(8)}  in all`);
-  say(`\nFailover: ${failover.toFixed(1)} s from the cut to the guest running on ${to.name}, with its data.`);
+  say(`\n${failover}\nThe machine's processor is emulated, so it boots far slower than on a real host.`);
   say(`The lab is up. Look at it and break it:
-  export KUBECONFIG=${lab.kubeconfig}
-  kubectl get quorate -n lab          # or: bin/kubectl-quorate status -n lab
-  bin/quorate lab cut n1 --name ${name}         # once more; n1 comes back with: lab heal n1, lab power n1 on
-  bin/quorate lab --help              # every fault
-  bin/quorate lab down --name ${name}        # end it`);
+  export KUBECONFIG=${lab.kubeconfig} PATH=${lab.path.join(":")}:$PATH
+  kubectl quorate status -n lab
+  kubectl quorate logs web1 -n lab
+  quorate lab --name ${name} exec client curl ${NOTES}
+  quorate lab --name ${name} exec client ssh -i ${key} demo@${ADDRESS}
+  quorate lab --help              # every fault
+  quorate lab down --name ${name}    # end it`);
 }
 
 try {
