@@ -4,7 +4,7 @@
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
 help:
-	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and a failover shown (HOSTS=2: a pair, with an outside vote)'
+	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and the failover of a Debian (HOSTS=2: a pair, with an outside vote; IMAGE_URL=: a published image)'
 	@echo 'make test      the tests, within 20 minutes (test-unit, test-api, model, test-host, test-lab: one tier)'
 	@echo 'make test-long TOPIC=name: the long tests of a topic, within 25 minutes (make test-topics lists them; without TOPIC: all)'
 	@echo 'make lint      types, format, lint, dead code, the rules of the house'
@@ -23,7 +23,7 @@ node_modules/.installed: package.json package-lock.json
 
 HOSTS ?= 3
 demo: deps
-	$(NODE) e2e/demo.ts --hosts $(HOSTS)
+	$(NODE) e2e/demo.ts --hosts $(HOSTS) --image-url '$(IMAGE_URL)'
 
 test: deps
 	$(NODE) e2e/test/run.ts

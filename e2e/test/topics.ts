@@ -87,6 +87,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
+    only: labs("real-machine"),
     also: ["agent/guests/qemu/machine.host.test.ts", "agent/guests/qemu/qemu.host.test.ts"],
   },
   packages: {
