@@ -7,8 +7,8 @@ import {
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
-  UNSELECTED_ANNOTATION,
   RESERVED_VMIDS_ANNOTATION,
+  UNSELECTED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 
@@ -86,7 +86,12 @@ export const WRITERS: readonly Writer[] = [
     ],
     sets: [annotation(USED_VMIDS_ANNOTATION)],
   },
-  { kind: "Cluster", ...GUESTS, owns: [], sets: [annotation(USED_VMIDS_ANNOTATION), annotation(RESERVED_VMIDS_ANNOTATION)] },
+  {
+    kind: "Cluster",
+    ...GUESTS,
+    owns: [],
+    sets: [annotation(USED_VMIDS_ANNOTATION), annotation(RESERVED_VMIDS_ANNOTATION)],
+  },
   {
     kind: "Cluster",
     ...CRM,
