@@ -4,8 +4,6 @@ import type { Installed } from "../../lab/installed/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
 
-export { LONG } from "../../lib/testing/long.ts";
-
 /** A lab with Quorate and guests. The machine's process table is watched for guests that run twice. */
 export interface Scene {
   readonly lab: Lab;
