@@ -81,13 +81,8 @@ export class CorosyncView {
       const quorum = await within(question, leftMs, this.#timer);
       if (quorum === TOO_LATE) return this.#frozen(askedAtMs);
       const answeredAtMs = this.#options.nowMs();
-      const answer = {
-        askedAtMs,
-        answeredAtMs,
-        quorate: quorum.quorate,
-        ringId: quorum.ringId,
-        votes: quorum.votes.total,
-      };
+      const { quorate, ringId, votes } = quorum;
+      const answer = { askedAtMs, answeredAtMs, quorate, ringId, votes: votes.total };
       const contact = this.#contactOf(quorum, askedAtMs);
       const told = contact === undefined ? {} : { contact };
       this.#last = { reply: { ok: true, state: "Running", quorum, ...told }, askedAtMs };

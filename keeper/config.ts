@@ -64,17 +64,14 @@ export function parseConfig(text: string): KeeperConfig {
       throw new Error(`keeper.json: ${name} must be an absolute path`);
     return value;
   };
+  const maxAge = (name: string) => (fields.has(name) ? { [name]: number(name, 1000, 60_000) } : {});
   const config: KeeperConfig = {
     device: path("device"),
     timeoutSeconds: number("timeoutSeconds", 3, 600),
     proofMaxAgeMilliseconds: number("proofMaxAgeMilliseconds", 100, 60_000),
     corosyncTimeoutMilliseconds: number("corosyncTimeoutMilliseconds", 100, 60_000),
-    ...(fields.has("contactMaxAgeMilliseconds")
-      ? { contactMaxAgeMilliseconds: number("contactMaxAgeMilliseconds", 1000, 60_000) }
-      : {}),
-    ...(fields.has("leaseMaxAgeMilliseconds")
-      ? { leaseMaxAgeMilliseconds: number("leaseMaxAgeMilliseconds", 1000, 60_000) }
-      : {}),
+    ...maxAge("contactMaxAgeMilliseconds"),
+    ...maxAge("leaseMaxAgeMilliseconds"),
     tokenMilliseconds: number("tokenMilliseconds", 100, 300_000, 3000),
     settleMilliseconds: number("settleMilliseconds", 0, 600_000, 5000),
     descriptorStore: choice(take("descriptorStore", "Required")),

@@ -1,6 +1,7 @@
 import { closeSync, constants, openSync, readFileSync, realpathSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { attempt } from "./attempt.ts";
 import { ioctl } from "./libc.ts";
 
 /** A watchdog device of the kernel (Documentation/watchdog/watchdog-api), or a double of one. */
@@ -114,31 +115,18 @@ function supported(fd: number, control: Control): WatchdogFacts {
 }
 
 function tryIoctl(fd: number, request: number, argument: Buffer): boolean {
-  try {
-    ioctl(fd, request, argument);
-    return true;
-  } catch {
-    return false;
-  }
+  return attempt(() => ioctl(fd, request, argument) ?? true) === true;
 }
 
 function sysfsName(path: string): string {
-  let name = basename(path);
-  try {
-    name = basename(realpathSync(path));
-  } catch {
-    // Not there now; its usual name will do.
-  }
+  // While the device is not there, its usual name will do.
+  const name = basename(attempt(() => realpathSync(path)) ?? path);
   // The old name of the first one.
   return name === "watchdog" ? "watchdog0" : name;
 }
 
 function attribute(folder: string, name: string): string | undefined {
-  try {
-    return readFileSync(`${folder}/${name}`, "utf8").trim();
-  } catch {
-    return undefined;
-  }
+  return attempt(() => readFileSync(`${folder}/${name}`, "utf8").trim());
 }
 
 function ipmiFacts(parameters: string): WatchdogFacts {
@@ -149,17 +137,15 @@ function ipmiFacts(parameters: string): WatchdogFacts {
 }
 
 function sysfsFacts(folder: string): WatchdogFacts {
-  const read = (name: string) => attribute(folder, name);
-  const [identity, timeout, nowayout, options, state] = ["identity", "timeout", "nowayout", "options", "state"].map(
-    read,
-  );
-  const isSet = <T>(text: string | undefined, value: (text: string) => T) =>
-    text === undefined ? undefined : value(text);
+  const read = <T>(name: string, meaning: (text: string) => T) => {
+    const text = attribute(folder, name);
+    return text === undefined ? undefined : meaning(text);
+  };
   return {
-    identity,
-    timeoutSeconds: isSet(timeout, Number),
-    nowayout: isSet(nowayout, (text) => text === "1"),
-    magicClose: isSet(options, (text) => (Number(text) & OPTION_MAGICCLOSE) !== 0),
-    active: isSet(state, (text) => text === "active"),
+    identity: attribute(folder, "identity"),
+    timeoutSeconds: read("timeout", Number),
+    nowayout: read("nowayout", (text) => text === "1"),
+    magicClose: read("options", (text) => (Number(text) & OPTION_MAGICCLOSE) !== 0),
+    active: read("state", (text) => text === "active"),
   };
 }

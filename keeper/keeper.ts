@@ -104,23 +104,19 @@ export class Keeper {
   #takeUp(why: string, last: Proof | undefined): void {
     this.#state = { ...this.#state, armed: true, expiring: last?.expiring === true };
     this.#parts.log.error(`the keeper's state ${why}, and the watchdog is open: it counts as armed`);
-    try {
-      this.#save({});
-    } catch (error) {
-      this.#complain(words(error));
-    }
+    this.#orComplain(() => this.#save({}));
   }
 
   /** Asks corosync once, and pets only if the answer is a proof, or if the node's Lease is renewed. */
   async tick(): Promise<void> {
     const doubt = this.#doubtIn(await this.#parts.ask());
-    if (doubt !== undefined && !this.#isLeaseFresh()) return this.#withoutProof(doubt);
+    if (doubt !== undefined && !this.#isLeaseFresh()) return this.#noPet(doubt);
     const aliveAtMs = (doubt === undefined ? this.#proofAtMs : this.#renewedAtMs) ?? Number.NaN;
     const gapMs = aliveAtMs - (this.#aliveAtMs ?? aliveAtMs);
     this.#aliveAtMs = Math.max(aliveAtMs, this.#aliveAtMs ?? aliveAtMs);
     if (this.#isPettable() && gapMs > this.#longestSurvivalMs()) this.#outlived(gapMs);
     if (this.#isPettable()) this.#keepAlive(doubt);
-    else if (!this.#state.armed) this.#error = this.#unreadable ?? doubt;
+    else this.#noPet(doubt);
   }
 
   /** @returns why the answer is no proof of quorum; undefined: it is one */
@@ -207,22 +203,18 @@ export class Keeper {
     const { config, store, log, wallTime } = this.#parts;
     if (this.#state.expiring)
       throw new Refused("ExpireOrdered", "the host was told to reset; it arms again in its next boot");
+    const doubt = this.#error ?? "ask again";
     if (!this.#hasFreshProof())
-      throw new Refused(
-        "NoQuorumProof",
-        `without a fresh proof of quorum the host resets; ${this.#error ?? "ask again"}`,
-      );
+      throw new Refused("NoQuorumProof", `without a fresh proof of quorum the host resets; ${doubt}`);
     if (this.#state.armed) {
       if (this.#watchdog.unfitness !== undefined) throw this.#watchdog.unfitness;
       if (this.#watchdog.petAtMs === undefined || this.#error !== undefined)
-        throw new Refused("WatchdogUnavailable", `armed before, and not petted now: ${this.#error ?? "ask again"}`);
+        throw new Refused("WatchdogUnavailable", `armed before, and not petted now: ${doubt}`);
       return;
     }
     if (config.descriptorStore === "Required" && !store.available) {
-      throw new Refused(
-        "NoDescriptorStore",
-        "no systemd holds the device when the keeper dies, so its death would pet; start it as quorate-keeper.service",
-      );
+      const why = "no systemd holds the device when the keeper dies, so its death would pet";
+      throw new Refused("NoDescriptorStore", `${why}; start it as quorate-keeper.service`);
     }
     this.#save({ armed: true, since: wallTime() });
     try {
@@ -233,12 +225,9 @@ export class Keeper {
       this.#pet();
     } catch (error) {
       await this.#letGo();
-      throw error instanceof Refused
-        ? error
-        : new Refused(
-            "WatchdogUnavailable",
-            `${config.device} cannot be armed: ${words(error)}. It must exist, and no other program may have it open (systemd with RuntimeWatchdogSec=, watchdogd, watchdog-mux, sbd)`,
-          );
+      if (error instanceof Refused) throw error;
+      const why = `${config.device} cannot be armed: ${words(error)}. It must exist, and no other program may have it open (systemd with RuntimeWatchdogSec=, watchdogd, watchdog-mux, sbd)`;
+      throw new Refused("WatchdogUnavailable", why);
     }
     log.warn({ device: config.device, timeoutSeconds: this.#watchdog.timeoutSeconds }, "armed");
   }
@@ -253,10 +242,8 @@ export class Keeper {
       return;
     }
     if (this.#watchdog.facts().nowayout === true) {
-      throw new Refused(
-        "WatchdogNoWayOut",
-        `${device} cannot be closed before the next boot (nowayout); it is petted on`,
-      );
+      const why = `${device} cannot be closed before the next boot (nowayout); it is petted on`;
+      throw new Refused("WatchdogNoWayOut", why);
     }
     // Written before anything is done: if the disk cannot take this write, it could not take the later one ("closed") either.
     this.#save({});
@@ -291,11 +278,7 @@ export class Keeper {
   #outlived(gapMs: number): void {
     const why = `the host had no proof of quorum for ${gapMs} ms and was not reset: it was suspended, or its watchdog does not work`;
     this.#error = why;
-    try {
-      this.#letExpire(why, { outlived: true });
-    } catch (error) {
-      this.#complain(words(error));
-    }
+    this.#orComplain(() => this.#letExpire(why, { outlived: true }));
   }
 
   /** Set in memory first: this keeper never pets again, even if the write to the disk fails. @throws Refused */
@@ -311,10 +294,8 @@ export class Keeper {
     try {
       this.#parts.state.save(next);
     } catch (error) {
-      throw new Refused(
-        "StateNotWritten",
-        `the keeper's state could not be written, so do not rely on it: ${words(error)}`,
-      );
+      const why = `the keeper's state could not be written, so do not rely on it: ${words(error)}`;
+      throw new Refused("StateNotWritten", why);
     }
     this.#state = next;
     this.#isDiskStale = false;
@@ -391,9 +372,17 @@ export class Keeper {
     };
   }
 
-  #withoutProof(why: string): void {
+  #noPet(why: string | undefined): void {
     if (this.#isPettable()) this.#complain(`not petting: ${why}`);
     else if (!this.#state.armed) this.#error = this.#unreadable ?? why;
+  }
+
+  #orComplain(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#complain(words(error));
+    }
   }
 
   /** Logs every failure at first, then one every ten seconds, so that the log does not stall the keeper. */

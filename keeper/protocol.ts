@@ -1,5 +1,8 @@
 import type { CmapEntries, QuorumWord } from "./corosync-library/index.ts";
 
+/** Those that need no corosync. */
+const WATCHDOG_OPERATIONS = ["hello", "status", "arm", "disarm", "expire", "clock", "renewed", "override"] as const;
+
 /**
  * The protocol of the keeper's socket: requests and replies, each a JSON object on one line.
  *
@@ -17,18 +20,7 @@ import type { CmapEntries, QuorumWord } from "./corosync-library/index.ts";
  * - `override`, with `override`: a quorum override is in force. Once it has expired, quorum counts only with the votes that are needed without
  *   it, so that a host that is cut off does not stay quorate alone for ever. Survives a restart of the keeper. Without `override`: forget it.
  */
-export const OPERATIONS = [
-  "hello",
-  "status",
-  "arm",
-  "disarm",
-  "expire",
-  "quorum",
-  "cmap",
-  "clock",
-  "renewed",
-  "override",
-] as const;
+export const OPERATIONS = [...WATCHDOG_OPERATIONS, "quorum", "cmap"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 export interface Request {
@@ -141,7 +133,7 @@ export interface Refusal {
 export type Reply = Hello | KeeperStatus | QuorumReply | CmapReply | ClockReply | Refusal;
 
 /** The requests about the watchdog. The others only return answers of corosync. */
-export type WatchdogRequest = Request & { op: Exclude<Operation, "quorum" | "cmap"> };
+export type WatchdogRequest = Request & { op: (typeof WATCHDOG_OPERATIONS)[number] };
 
 /** A rule of the keeper forbids the request. The server turns this into a Refusal. */
 export class Refused extends Error {

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { dirname } from "node:path";
@@ -26,15 +27,11 @@ export async function listen(path: string, handle: (request: Request) => Promise
   return server;
 }
 
-function isAnswered(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path);
-    const done = (answered: boolean) => {
-      socket.destroy();
-      resolve(answered);
-    };
-    socket.once("connect", () => done(true)).once("error", () => done(false));
-  });
+async function isAnswered(path: string): Promise<boolean> {
+  const socket = connect(path);
+  const isConnected = await once(socket, "connect").then(Boolean, () => false);
+  socket.destroy();
+  return isConnected;
 }
 
 function converse(socket: Socket, handle: (request: Request) => Promise<Reply>): void {
@@ -60,12 +57,7 @@ function converse(socket: Socket, handle: (request: Request) => Promise<Reply>):
 
 async function answer(line: string, handle: (request: Request) => Promise<Reply>): Promise<Reply> {
   try {
-    const asked: unknown = JSON.parse(line);
-    const {
-      op: name,
-      sentAtMs,
-      override,
-    } = (typeof asked === "object" && asked !== null ? asked : {}) as Record<string, unknown>;
+    const { op: name, sentAtMs, override }: Record<string, unknown> = Object(JSON.parse(line));
     const op = OPERATIONS.find((each) => each === name);
     if (op === undefined) throw new Refused("UnknownOperation", `"op" must be one of ${OPERATIONS.join(", ")}`);
     if (override !== undefined) return await handle({ op, override: limitIn(override) });
@@ -81,8 +73,5 @@ function limitIn(given: unknown): OverrideLimit {
   const { expirationTime, endsAtMs, neededVotes } = (given ?? {}) as Record<string, unknown>;
   if (typeof expirationTime === "string" && typeof endsAtMs === "number" && typeof neededVotes === "number")
     return { expirationTime, endsAtMs, neededVotes };
-  throw new Refused(
-    "InvalidOverride",
-    '"override" needs the text expirationTime, and the numbers endsAtMs and neededVotes',
-  );
+  throw new Refused("InvalidOverride", '"override" needs expirationTime (text), endsAtMs and neededVotes (numbers)');
 }

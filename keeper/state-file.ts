@@ -1,5 +1,6 @@
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { attempt } from "./attempt.ts";
 import type { OverrideLimit } from "./protocol.ts";
 
 /** State on the host's disk that must survive the keeper. It is written before the keeper confirms anything that depends on it. */
@@ -39,13 +40,7 @@ export function stateFile(path: string): StateFile {
     save(state) {
       mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
       const temporary = `${path}.new`;
-      const file = openSync(temporary, "w", 0o600);
-      try {
-        writeSync(file, `${JSON.stringify(state)}\n`);
-        fsyncSync(file);
-      } finally {
-        closeSync(file);
-      }
+      writeFileSync(temporary, `${JSON.stringify(state)}\n`, { mode: 0o600, flush: true });
       renameSync(temporary, path);
       const folder = openSync(dirname(path), "r");
       try {
@@ -94,24 +89,17 @@ export interface ProofRecord {
 export function proofRecord(path: string): ProofRecord {
   return {
     load() {
-      try {
-        // JSON has no infinity. A missing number means "long ago".
-        const { askedAtMs, aliveAtMs, ringId, expiring } = JSON.parse(readFileSync(path, "utf8"));
-        if (typeof ringId !== "string") return undefined;
-        const at = typeof askedAtMs === "number" ? askedAtMs : Number.NEGATIVE_INFINITY;
-        const alive = typeof aliveAtMs === "number" ? { aliveAtMs } : {};
-        return { askedAtMs: at, ...alive, ringId, ...(expiring === true ? { expiring } : {}) };
-      } catch {
-        return undefined;
-      }
+      // JSON has no infinity. A missing number means "long ago".
+      const { askedAtMs, aliveAtMs, ringId, expiring } = attempt(() => JSON.parse(readFileSync(path, "utf8"))) ?? {};
+      if (typeof ringId !== "string") return undefined;
+      const at = typeof askedAtMs === "number" ? askedAtMs : Number.NEGATIVE_INFINITY;
+      const alive = typeof aliveAtMs === "number" ? { aliveAtMs } : {};
+      return { askedAtMs: at, ...alive, ringId, ...(expiring === true ? { expiring } : {}) };
     },
-    save(proof) {
-      try {
+    save: (proof) =>
+      attempt(() => {
         writeFileSync(`${path}.new`, JSON.stringify(proof), { mode: 0o600 });
         renameSync(`${path}.new`, path);
-      } catch {
-        // See above.
-      }
-    },
+      }),
   };
 }

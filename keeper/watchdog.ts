@@ -1,3 +1,4 @@
+import { attempt } from "./attempt.ts";
 import { type KeeperConfig, shortestUsableTimeoutMs } from "./config.ts";
 import type { DescriptorStore } from "./descriptor-store.ts";
 import type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "./device.ts";
@@ -99,9 +100,8 @@ export class Watchdog {
       if (!isInactive) throw notClosed("was closed with the magic letter and is still active");
       closed();
     } catch (error) {
-      throw error instanceof Refused
-        ? error
-        : notClosed(`could not be closed: ${error instanceof Error ? error.message : error}`);
+      if (error instanceof Refused) throw error;
+      throw notClosed(`could not be closed: ${error instanceof Error ? error.message : error}`);
     } finally {
       this.#isClosing = false;
     }
@@ -109,12 +109,10 @@ export class Watchdog {
 
   /** Closes it without the magic letter: when it is gone, or when the letter was written already. */
   abandon(): void {
-    try {
+    attempt(() => {
       this.#store.drop();
       this.#open?.abandon();
-    } catch {
-      // Nothing is left to close.
-    }
+    });
     this.#forget();
   }
 
@@ -138,37 +136,27 @@ function unfitness(
   { magicClose, pretimeoutSeconds = 0, resets }: WatchdogFacts,
 ): Refused | undefined {
   const { device, timeoutSeconds: asked } = config;
+  const unfit = (reason: string, problem: string, more: string) => new Refused(reason, `${device} ${problem}; ${more}`);
   if (actual === undefined) {
-    return new Refused(
-      "WatchdogTimeoutUnknown",
-      `${device} does not say what its time-out is; it is no watchdog, or one without WDIOC_GETTIMEOUT`,
-    );
+    const why = "it is no watchdog, or one without WDIOC_GETTIMEOUT";
+    return unfit("WatchdogTimeoutUnknown", "does not say what its time-out is", why);
   }
   if (actual > asked) {
-    return new Refused(
-      "WatchdogTimeoutMismatch",
-      `${device} has a time-out of ${actual} s and does not take ${asked} s; fencing waits no longer than that: set the Cluster's spec.ha.watchdogTimeoutSeconds to ${actual}`,
-    );
+    const remedy = `fencing waits no longer than that: set the Cluster's spec.ha.watchdogTimeoutSeconds to ${actual}`;
+    return unfit("WatchdogTimeoutMismatch", `has a time-out of ${actual} s and does not take ${asked} s`, remedy);
   }
   if ((actual - pretimeoutSeconds) * 1000 < shortestUsableTimeoutMs(config)) {
-    const early =
-      pretimeoutSeconds === 0 ? "" : `, and a pretimeout ${pretimeoutSeconds} s before it that cannot be turned off`;
-    return new Refused(
-      "WatchdogTimeoutTooShort",
-      `${device} has a time-out of ${actual} s${early}; a healthy host needs up to ${shortestUsableTimeoutMs(config)} ms from pet to pet`,
-    );
+    const early = pretimeoutSeconds
+      ? `, and a pretimeout ${pretimeoutSeconds} s before it that cannot be turned off`
+      : "";
+    const why = `a healthy host needs up to ${shortestUsableTimeoutMs(config)} ms from pet to pet`;
+    return unfit("WatchdogTimeoutTooShort", `has a time-out of ${actual} s${early}`, why);
   }
   if (resets === false) {
-    return new Refused(
-      "WatchdogDoesNotReset",
-      `${device} would not reset this host; load ipmi_watchdog with action=reset, or use another watchdog`,
-    );
+    const remedy = "load ipmi_watchdog with action=reset, or use another watchdog";
+    return unfit("WatchdogDoesNotReset", "would not reset this host", remedy);
   }
-  if (magicClose !== true) {
-    return new Refused(
-      "WatchdogStopsOnClose",
-      `${device} is not known to have the magic close (WDIOF_MAGICCLOSE): it would disarm when the keeper dies; use another device, or softdog`,
-    );
-  }
-  return undefined;
+  if (magicClose === true) return undefined;
+  const problem = "is not known to have the magic close (WDIOF_MAGICCLOSE): it would disarm when the keeper dies";
+  return unfit("WatchdogStopsOnClose", problem, "use another device, or softdog");
 }
