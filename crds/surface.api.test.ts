@@ -65,8 +65,8 @@ describe("what a user of kubectl sees", { skip }, () => {
       "cluster.quorate.dev/lab | True | True | 3/3 | 3/3 (2) | Armed | *",
       "NAME | READY | STATE | AGENT | WATCHDOG | LINKS | AGE",
       "clusternode.quorate.dev/n1 | True | Online | Active | 10s armed | 2/2 | *",
-      "NAME | READY | STATE | NODE | CPU | MEMORY | AGE",
-      "guest.quorate.dev/web1 | True | Running | n1 | 1 | 96Mi | *",
+      "NAME | READY | STATE | NODE | CPU | MEMORY | ADDRESS | AGE",
+      "guest.quorate.dev/web1 | True | Running | n1 | 1 | 96Mi | 10.6.2.10 | *",
       "NAME | READY | STATE | NODE | SINCE | AGE",
       "haresource.quorate.dev/web1 | True | Migrate | n1 | 10m | *",
       "NAME | READY | FROM | TO | SYNCED | STATE | RATE | ETA | AGE",
@@ -135,7 +135,10 @@ async function writeStatus(controlPlane: ControlPlane): Promise<void> {
         linksUp: "2/2",
       },
     ],
-    ["guest/web1", { ...ready, nodeName: "n1", vmid: 100, kind: "Machine", state: "Running" }],
+    [
+      "guest/web1",
+      { ...ready, nodeName: "n1", vmid: 100, kind: "Machine", state: "Running", addresses: ["10.6.2.10"] },
+    ],
     [
       "haresource/web1",
       { ...ready, state: "Migrate", nodeName: "n1", lastTransitionTime: ago(605), message: "moving" },

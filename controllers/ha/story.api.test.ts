@@ -83,7 +83,7 @@ describe("kubectl describe haresource", { skip }, () => {
     assert.deepEqual([given?.status, given?.reason], ["True", "StartFailed"]);
     assert.match(
       given?.message ?? "",
-      /^"web1" did not start on n2 \(qemu: disk\.raw: No such file\), and is left alone\./,
+      /^"web1" kept failing on n2 \(qemu: disk\.raw: No such file\), and is left alone\./,
     );
     const [disable, start] = given?.message.match(/kubectl patch haresource web1 -n story .*?\}\}'/g) ?? [];
     assert.ok(disable && start, given?.message);
