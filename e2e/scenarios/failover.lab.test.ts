@@ -128,6 +128,21 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     assert.equal((await installed.guest()).status?.startTime, status?.startTime);
   });
 
+  it("is not started by a restart of its unit, also after a reload of systemd, but by its agent", async () => {
+    const [home, { status }] = [lab.host("n1"), await installed.guest()];
+    const unit = "quorate-guest-lab.web1.service";
+    await home.run("systemctl", ["daemon-reload"]);
+    await home.run("systemctl", ["restart", unit]);
+    const isSkipped = async () => /unmet condition/.test(await home.output("journalctl", ["--unit", unit]));
+    await waitFor(isSkipped, DEADLINE_MS, "systemd to refuse the start");
+    const isStartedAgain = async () => {
+      const guest = await installed.guest();
+      return guest.status?.state === "Running" && guest.status.startTime !== status?.startTime;
+    };
+    await waitFor(isStartedAgain, DEADLINE_MS, "HA to start it");
+    await installed.untilAnswer(`${url}/ticks`, DEADLINE_MS);
+  });
+
   // The short form of endurance.lab.test.ts.
   it("is sent to two nodes at once, and the agent of one is killed: nothing partial is seen, and the job heals", async () => {
     const [source, victim] = [lab.host("n1"), lab.host("n3")];

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { lackingHardware, type NodeMachines, stateVolumes } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { Disk, StartOptions } from "../driver.ts";
+import type { Disk, GuestKey, StartOptions } from "../driver.ts";
 import { guestId, imageFile } from "../names.ts";
 import { HostUnits } from "../units.ts";
 import { deviceNumber } from "../volumes.ts";
@@ -18,8 +18,10 @@ import type { MachineSupport } from "./support.ts";
 import { plug, requireBridge, tapsOf } from "./taps.ts";
 import type { Tpms } from "./tpm.ts";
 
-/** A machine's unit starts only while its file is here. So neither a person nor a tool that restarts units can start it past the start gate. */
-const PERMITS = "/run/quorate/starting";
+/** A machine's unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate. */
+export function permitOf(guest: GuestKey): string {
+  return `/run/quorate/starting/${guestId(guest)}.permit`;
+}
 
 export interface LaunchParts {
   readonly host: Host;
@@ -40,9 +42,7 @@ export async function launchMachine(guest: Machine, options: StartOptions, parts
   const as = await chooseUser(guest, folder, setup, parts);
   const root = as.user === undefined;
   const tpm = setup.disks.find(({ volume }) => volume === stateVolumes(guest.spec).tpm);
-  // ExecStartPre has the unit's view of the files too, even with "+". The folder is root's.
-  const permits = `${PERMITS}/${guestId(guest)}`;
-  const writes = [folder, permits, ...setup.disks.filter((disk) => disk !== tpm).map(({ path }) => path)];
+  const writes = [folder, ...setup.disks.filter((disk) => disk !== tpm).map(({ path }) => path)];
   const reads = setup.media.seed === undefined ? [] : [setup.media.seed];
   const { properties } = await confinement.of({ writes, reads, nodes: as.nodes ?? new Map(), root });
   await writeStarted(host, { ...guest, spec: { ...guest.spec, hardware: setup.hardware } });
@@ -56,13 +56,13 @@ export async function launchMachine(guest: Machine, options: StartOptions, parts
     );
   await options.launch?.(setup.hardware);
   options.signal?.throwIfAborted();
-  const permit = `${permits}/permit`;
+  const permit = permitOf(guest);
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   await new HostUnits(host)
     .start({
       ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: "qemu.log" },
-      // systemd uses the permit up, so it does not outlast an agent that dies here.
-      properties: [...properties, `ExecStartPre=+/bin/rm ${permit}`],
+      // Not a command that uses the permit up: systemd 252 drops a privileged ExecStartPre of a transient unit at a reload.
+      properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],
     })
     .finally(() => host.removeFile(permit));

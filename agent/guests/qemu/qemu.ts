@@ -26,7 +26,7 @@ import { machineConsole } from "./console.ts";
 import { removeDeviceNodes } from "./device-nodes.ts";
 import { Faults } from "./faults.ts";
 import { GuestUsers } from "./guest-user.ts";
-import { type LaunchParts, launchMachine } from "./launch.ts";
+import { type LaunchParts, launchMachine, permitOf } from "./launch.ts";
 import { Monitors } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 import { Reconciler } from "./reconcile.ts";
@@ -214,7 +214,11 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     const cuts = (await this.running()).map((key) => cutConsoleLog(this.#host, key));
     const leftovers = (await startedMachines(this.#host)).map(machineProcess).map(async (guest) => {
       if (this.#turns.isTaken(guestId(guest))) return;
-      await this.#turns.run(guestId(guest), async () => (await this.#isGone(guest, 0)) && this.#cleanUp(guest));
+      await this.#turns.run(guestId(guest), async () => {
+        // An agent that died during the start has left it.
+        await this.#host.removeFile(permitOf(guest));
+        if (await this.#isGone(guest, 0)) await this.#cleanUp(guest);
+      });
     });
     const failed = (await Promise.allSettled([...cuts, ...leftovers])).find((cut) => cut.status === "rejected");
     if (failed !== undefined) throw failed.reason;
