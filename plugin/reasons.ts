@@ -43,6 +43,7 @@ const CHECKS: readonly Check[] = [
   agentSilent,
   failedStarts,
   lockedOrFailed,
+  notWorking,
   inError,
   rulesOff,
   staysThoughBetter,
@@ -145,6 +146,14 @@ function lockedOrFailed({ resource, guest }: Case): string[] {
     return [`the guest is locked (${guest?.status?.lock ?? result.message ?? "unknown"})`];
   if (result.outcome !== "Failed" && result.outcome !== "WrongNode") return [];
   return [`its last command, ${command.action}, ended with ${result.outcome}: ${result.message ?? "no message"}`];
+}
+
+/** What the guest's agent says beyond its state: why it does not start, or does not work. */
+function notWorking({ guest }: Case): string[] {
+  const ready = findCondition(guest, "Ready");
+  const state = guest?.status?.state;
+  if (ready?.status !== "False" || state === undefined || ready.reason === state) return [];
+  return [`the guest is not Ready (${ready.reason}): ${ready.message}`];
 }
 
 function inError({ resource }: Case): string[] {

@@ -1,3 +1,4 @@
+import { ConflictError } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
@@ -122,5 +123,6 @@ export class WorkTable {
 
 /** An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the cause. */
 function isRoutine({ reason, cause }: StartRefused): boolean {
+  if (reason === "IntentNotWritten") return cause instanceof ConflictError;
   return reason === "GuestChanged" || (reason === "ImageNotReady" && cause === undefined);
 }
