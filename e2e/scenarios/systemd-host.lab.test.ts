@@ -8,6 +8,7 @@ import { type Lab, type LabHost, labUp, waitFor, whyNoLab } from "../../lab/inde
 import type { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { writeAgentPackage } from "../../packaging/index.ts";
+import { atConsole } from "./serial-console.ts";
 import { hostOf, installSharedGuest, processOf, SHARED } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 import { ProcessWatch, witnessOf } from "./twice.ts";
@@ -76,6 +77,11 @@ describe("an agent as a systemd unit", { skip: whyNoLab() ?? false }, () => {
     await systemClock.sleep(5_000);
     assert.equal(await processOf(host), pid, "the guest was started anew");
     assert.equal((await host.watchdog()).armed, true);
+  });
+
+  it("gives its guest a console and a log, through the API server", async () => {
+    await atConsole(installed, "web1", [["echo $((6 * 7))-typed", /42-typed/]]);
+    assert.match(await installed.plugin("logs", "web1"), /42-typed/);
   });
 
   it("is fenced and its guest recovered as that of any host", async () => {
