@@ -37,6 +37,8 @@ export function cloudInitController(parts: {
   const { client, releaseNamespace } = parts;
   return {
     name: "cloud-init",
+    // The Role's admission policy refuses it until the API server knows the kind Cluster, up to 30 s after an install, and this Cluster.
+    retryWithinMs: 5_000,
     reads: {
       clusters: (cluster) => cluster?.metadata.uid ?? "",
       nodes: (node) => node?.metadata.name ?? "",

@@ -61,6 +61,23 @@ describe("a controller", () => {
     });
   });
 
+  it("whose writes are refused as invalid is tried again after minutes, or as soon as it asks", async () => {
+    for (const [more, isSoon] of [
+      [{}, false],
+      [{ retryWithinMs: 5_000 }, true],
+    ]) {
+      let tries = 0;
+      const plan = ({ namespace }) => {
+        if (namespace === "a") tries += 1;
+        return { work: { verb: "fail", error: new QuorateError({ class: "user", reason: "Invalid" }, "not yet") } };
+      };
+      await run({ name: "test", reads: { leases: true }, gather: {}, plan, ...more }, async ({ clock }) => {
+        await clock.advance(60_000);
+        assert.equal(tries > 12, isSoon);
+      });
+    }
+  });
+
   it("is told what it asks for, and decides on the same moment then", async () => {
     const moments: string[] = [];
     const asking: Controller<never, { word: string }> = {

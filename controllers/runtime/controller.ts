@@ -23,6 +23,8 @@ export interface Controller<Memory, Facts extends object> {
       memory: Memory | undefined,
     ) => Promise<Facts[Name]>;
   };
+  /** For a controller whose writes are refused for a while without any fault of an object: the longest wait before the next try. */
+  readonly retryWithinMs?: number;
   /** Pure. @param facts the facts that the last plan asked for, found out just now */
   plan(snapshot: Snapshot, memory: Memory | undefined, now: Moment, facts: Partial<Facts>): Plan<Memory, Facts>;
 }
@@ -113,7 +115,10 @@ class Runner<Memory, Facts extends object> {
     const { clock, log, leaseRenewalMilliseconds = 2_000 } = parts;
     this.#ages = new LeaseAges(caches.leases, clock, 5 * leaseRenewalMilliseconds);
     const reconcile = (namespace: string, signal: AbortSignal) => this.#reconcile(namespace, signal);
-    this.#queue = new WorkQueue({ name: controller.name, clock, log, reconcile });
+    const { name, retryWithinMs: maxMs } = controller;
+    const soon = maxMs === undefined ? undefined : { baseMs: 500, maxMs };
+    const retry = soon === undefined ? {} : { transient: soon, environment: soon, user: soon };
+    this.#queue = new WorkQueue({ name, clock, log, reconcile, retry });
     this.#subscriptions = [
       caches.leases.subscribe((key) => this.#ages.changed(key)),
       ...(Object.keys(controller.reads) as Kind[]).map((kind) =>
