@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { clock, withConnection } from "../command-line.ts";
 import { durationOf, objectName } from "../connection.ts";
 import { printLog } from "./logs.ts";
@@ -13,11 +13,10 @@ export function addConsoles(top: Command): void {
     top.command(verb).description(description).argument("<guest>", "name of the Guest", objectName);
   add("console", "the serial console of a machine; leave it with Ctrl-]")
     .option("--wait", "wait until the guest runs and its console is free", false)
-    .option(
-      "--idle-timeout <duration>",
-      "after piped input: end when the guest is silent for so long",
-      durationOf,
-      2000,
+    .addOption(
+      new Option("--idle-timeout <duration>", "after piped input: end when the guest is silent for so long")
+        .argParser(durationOf)
+        .default(2000, "2s"),
     )
     .action(
       withConnection((connection, name: string, options: SerialOptions) =>
