@@ -1,7 +1,6 @@
-/** Which volumes of a guest have disks, and how new the data is that each node has of them. */
+/** Which volumes of a guest have disks, and where it last ran with them. */
 import { PROVISIONED_ANNOTATION } from "./names.ts";
-import type { Cluster, Guest, GuestMachine, GuestVolume, ReplicationJob } from "./types.ts";
-import { isInFuture } from "./wrong-clock.ts";
+import type { Guest, GuestMachine, GuestVolume } from "./types.ts";
 
 /** The names of the volumes that hold a machine's UEFI variables and the state of its TPM. As volumes, they are in each snapshot, copy and move. */
 export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: string; tpm?: string } {
@@ -60,54 +59,4 @@ export function nodeOfDisk({ status }: Guest, volume: string): string | undefine
 /** Whether this node has the newest data of the volume, as far as is known. */
 export function isNewestOn(node: string, guest: Guest, volume: string): boolean {
   return (nodeOfDisk(guest, volume) ?? node) === node;
-}
-
-/** The time of a copy that was stamped by a clock that was ahead. It can be used, but it is older than any other, and than any limit. */
-export const UNKNOWN_TIME = 1;
-
-/**
- * The nodes with a copy of a guest, and the time of the newest one there, in milliseconds since the epoch. A job's lastSyncTime would not do: it is
- * about the node that the job copies to now.
- * @param jobs those of the guest
- * @param volume only copies with this volume count. It may have been added after the last run
- */
-export function copyTimes(
-  jobs: readonly ReplicationJob[],
-  wallMs: number,
-  volume?: string,
-): ReadonlyMap<string, number> {
-  const times = new Map<string, number>();
-  for (const { nodeName, creationTime, volumeNames } of jobs.flatMap(({ status }) => status?.copies ?? [])) {
-    if (volume !== undefined && volumeNames?.includes(volume) === false) continue;
-    const time = isInFuture(creationTime, wallMs) ? UNKNOWN_TIME : Date.parse(creationTime);
-    times.set(nodeName, Math.max(times.get(nodeName) ?? 0, time));
-  }
-  return times;
-}
-
-/**
- * Tells for a node the time of the data with which the guest would start there, in milliseconds since the epoch. `Infinity`: nobody has newer data. 0: a
- * disk is not there, and has to be sent first. Undefined: the node lacks a storage that the guest needs.
- * @param jobs those of the guest
- */
-export function dataTimesOf(
-  guest: Guest,
-  { spec }: Pick<Cluster, "spec">,
-  jobs: readonly ReplicationJob[],
-  wallMs: number,
-): (node: string) => number | undefined {
-  const fresh = newVolumes(guest);
-  const volumes = volumesOf(guest).map(({ name, storageName, replicate }) => {
-    const storage = spec.storages?.find((each) => each.name === storageName);
-    const isEverywhere = storage?.shared === true || fresh.has(name);
-    const copies = copyTimes(replicate && storage?.type !== "Directory" ? jobs : [], wallMs, name);
-    return { name, nodes: storage?.nodeNames, isEverywhere, copies };
-  });
-  return (node) => {
-    if (volumes.some(({ nodes }) => nodes?.includes(node) === false)) return undefined;
-    const times = volumes.map(({ name, isEverywhere, copies }) =>
-      isEverywhere || isNewestOn(node, guest, name) ? Infinity : (copies.get(node) ?? 0),
-    );
-    return Math.min(...times);
-  };
 }

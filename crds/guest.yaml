@@ -354,6 +354,13 @@ spec:
                         type: boolean
                         default: true
                         description: Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory, which is never replicated.
+                      ifMissing:
+                        title: IfVolumeMissing
+                        type: string
+                        enum: [Fail, CreateEmpty]
+                        description: >-
+                          What happens on a node that lacks the volume's newest data. Fail: the guest does not start there. CreateEmpty: it starts with an
+                          empty disk, which suits swap and caches with replicate: false. Default Fail.
                 machine:
                   title: GuestMachine
                   type: object
@@ -834,6 +841,22 @@ spec:
                   type: string
                   format: date-time
                   description: When it was last started, on any node.
+                run:
+                  title: GuestRun
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  required: [number]
+                  description: Counts the guest's starts, and other changes of its disks. Disks and copies record the number, which orders them without clocks.
+                  properties:
+                    number:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      description: Number of the present or last run.
+                    startTime:
+                      type: string
+                      format: date-time
+                      description: The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest since.
                 lock:
                   type: string
                   maxLength: 63

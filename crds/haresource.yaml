@@ -239,6 +239,30 @@ spec:
                       type: string
                       maxLength: 63
                       description: "The metadata.uid of the Migration that it carries out. Absent: HA decided it itself."
+                    data:
+                      title: ChosenData
+                      type: object
+                      x-kubernetes-map-type: atomic
+                      description: The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+                      properties:
+                        newest:
+                          type: boolean
+                          description: Nothing that the guest wrote may be missing.
+                        run:
+                          type: integer
+                          format: int64
+                          description: The run of the chosen copy, as the DiskInventory reports it.
+                        sequence:
+                          type: integer
+                          format: int64
+                          description: Its position in that run.
+                        final:
+                          type: boolean
+                          description: It has everything that this run wrote.
+                        dataTime:
+                          type: string
+                          format: date-time
+                          description: It has everything that the guest wrote until this time.
                 result:
                   title: HAResult
                   type: object
@@ -259,10 +283,11 @@ spec:
                     outcome:
                       title: HAOutcome
                       type: string
-                      enum: [Ok, Failed, WrongNode, TryAgain, Locked, AlreadyRunning]
+                      enum: [Ok, Failed, WrongNode, TryAgain, Locked, AlreadyRunning, WrongData]
                       description: >-
                         Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now. Locked: something
-                        else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one, so it stays here.
+                        else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one, so it stays here. WrongData: this
+                        node lacks the chosen data, so the guest is placed again.
                     message:
                       type: string
                       maxLength: 1024

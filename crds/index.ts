@@ -7,6 +7,7 @@ import type {
   Cluster,
   ClusterNode,
   ConsoleSession,
+  DiskInventory,
   Guest,
   GuestImage,
   HAGroup,
@@ -25,17 +26,7 @@ export { SESSION_LIMIT_MS } from "./console-session.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
 export { FORMER_NAMES, type FormerName, keepsName, placeOf, UPGRADE_MANAGER } from "./former-names.ts";
-export {
-  copyTimes,
-  dataTimesOf,
-  hadDisks,
-  isNewestOn,
-  newVolumes,
-  nodeOfDisk,
-  stateVolumes,
-  UNKNOWN_TIME,
-  volumesOf,
-} from "./guest-disks.ts";
+export { hadDisks, isNewestOn, newVolumes, nodeOfDisk, stateVolumes, volumesOf } from "./guest-disks.ts";
 export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {
   AUTHORITIES,
@@ -73,6 +64,15 @@ export {
   UNSELECTED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
+export {
+  currentRun,
+  type DataSources,
+  dataByNode,
+  isChosenData,
+  type NodeData,
+  UNKNOWN_TIME,
+  type UsableData,
+} from "./newest-data.ts";
 export {
   BEAT_ANNOTATION,
   CLOSING_MS,
@@ -130,6 +130,7 @@ export const REPLICATION_POLICIES: ResourceType<ReplicationPolicy> = namespaced(
   "replicationpolicies",
 );
 export const RECOVERY_POINTS: ResourceType<RecoveryPoint> = namespaced("RecoveryPoint", "recoverypoints");
+export const DISK_INVENTORIES: ResourceType<DiskInventory> = namespaced("DiskInventory", "diskinventories");
 export const HA_POLICIES: ResourceType<HAPolicy> = namespaced("HAPolicy", "hapolicies");
 export const MIGRATIONS: ResourceType<Migration> = namespaced("Migration", "migrations");
 export const CONSOLE_SESSIONS: ResourceType<ConsoleSession> = namespaced("ConsoleSession", "consolesessions");

@@ -86,6 +86,7 @@ const files = [
   "replicationjob",
   "replicationpolicy",
   "recoverypoint",
+  "diskinventory",
   "hapolicy",
   "migration",
   "consolesession",

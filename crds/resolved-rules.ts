@@ -24,12 +24,12 @@ export interface Selectable {
 
 interface Guests {
   /** HAResources. Those that were given by name need not exist. */
-  readonly guestNames: readonly string[];
+  readonly guestNames: string[];
 }
 
 interface Nodes {
   /** Those that were given by name need not exist. */
-  readonly nodes: readonly NodePriority[];
+  readonly nodes: NodePriority[];
 }
 
 /** A rule that says everything by name. */
@@ -77,7 +77,7 @@ export function guestsOfRule({ spec }: ResolvedRule): readonly string[] {
 function guestsOf(
   { guestNames = [], guestSelector }: Pick<GuestSpread, "guestNames" | "guestSelector">,
   { guests, resources }: Selectable,
-): readonly string[] {
+): string[] {
   if (guestSelector === undefined) return guestNames;
   const underHa = new Set(resources.map(({ metadata }) => metadata.name));
   const selected = guests
@@ -91,7 +91,7 @@ function guestsOf(
 function nodesOf(
   { nodes: given = [], nodeSelectors = [] }: Pick<HAGroup["spec"], "nodes" | "nodeSelectors">,
   { nodes }: Pick<Selectable, "nodes">,
-): readonly NodePriority[] {
+): NodePriority[] {
   if (nodeSelectors.length === 0) return given;
   const byName = new Set(given.map(({ name }) => name));
   const selected = nodes.flatMap((node): NodePriority[] => {

@@ -2140,6 +2140,11 @@ export interface GuestVolume {
    * which is never replicated.
    */
   replicate: boolean;
+  /**
+   * What happens on a node that lacks the volume's newest data. Fail: the guest does not start there. CreateEmpty: it
+   * starts with an empty disk, which suits swap and caches with replicate: false. Default Fail.
+   */
+  ifMissing?: IfVolumeMissing;
 }
 
 /**
@@ -2148,6 +2153,13 @@ export interface GuestVolume {
  */
 export type DiskBus = "VirtIO" | "SCSI" | "SATA";
 export const DiskBus = ["VirtIO", "SCSI", "SATA"] as const;
+
+/**
+ * What happens on a node that lacks the volume's newest data. Fail: the guest does not start there. CreateEmpty: it
+ * starts with an empty disk, which suits swap and caches with replicate: false. Default Fail.
+ */
+export type IfVolumeMissing = "Fail" | "CreateEmpty";
+export const IfVolumeMissing = ["Fail", "CreateEmpty"] as const;
 
 /**
  * A virtual machine.
@@ -2484,6 +2496,11 @@ export interface GuestStatus {
    */
   startTime?: string;
   /**
+   * Counts the guest's starts, and other changes of its disks. Disks and copies record the number, which orders them
+   * without clocks.
+   */
+  run?: GuestRun;
+  /**
    * What holds it at the moment and blocks start, stop and move, for example Snapshot, Backup, Migrate.
    */
   lock?: string;
@@ -2521,6 +2538,22 @@ export interface GuestStatus {
  */
 export type GuestState = "Running" | "Stopped" | "Starting" | "Stopping" | "Unknown" | "Failed";
 export const GuestState = ["Running", "Stopped", "Starting", "Stopping", "Unknown", "Failed"] as const;
+
+/**
+ * Counts the guest's starts, and other changes of its disks. Disks and copies record the number, which orders them
+ * without clocks.
+ */
+export interface GuestRun {
+  /**
+   * Number of the present or last run.
+   */
+  number: number;
+  /**
+   * The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest
+   * since.
+   */
+  startTime?: string;
+}
 
 /**
  * One volume.
@@ -2928,6 +2961,10 @@ export interface HACommand {
    * The metadata.uid of the Migration that it carries out. Absent: HA decided it itself.
    */
   migrationUid?: string;
+  /**
+   * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+   */
+  data?: ChosenData;
 }
 
 /**
@@ -2935,6 +2972,32 @@ export interface HACommand {
  */
 export type HAAction = "None" | "Start" | "Stop" | "Migrate" | "Relocate" | "Freeze" | "Error";
 export const HAAction = ["None", "Start", "Stop", "Migrate", "Relocate", "Freeze", "Error"] as const;
+
+/**
+ * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+ */
+export interface ChosenData {
+  /**
+   * Nothing that the guest wrote may be missing.
+   */
+  newest?: boolean;
+  /**
+   * The run of the chosen copy, as the DiskInventory reports it.
+   */
+  run?: number;
+  /**
+   * Its position in that run.
+   */
+  sequence?: number;
+  /**
+   * It has everything that this run wrote.
+   */
+  final?: boolean;
+  /**
+   * It has everything that the guest wrote until this time.
+   */
+  dataTime?: string;
+}
 
 /**
  * The result of the last command. Written by the agent.
@@ -2955,7 +3018,7 @@ export interface HAResult {
   /**
    * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
    * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
-   * so it stays here.
+   * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
    */
   outcome: HAOutcome;
   /**
@@ -2979,10 +3042,10 @@ export interface HAResult {
 /**
  * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
  * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
- * so it stays here.
+ * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
  */
-export type HAOutcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning";
-export const HAOutcome = ["Ok", "Failed", "WrongNode", "TryAgain", "Locked", "AlreadyRunning"] as const;
+export type HAOutcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
+export const HAOutcome = ["Ok", "Failed", "WrongNode", "TryAgain", "Locked", "AlreadyRunning", "WrongData"] as const;
 
 /**
  * Failed starts so far. Cleared by a success.
@@ -3956,6 +4019,124 @@ export interface DiskRange {
    */
   bytes: number;
 }
+
+/**
+ * The disks and copies that one node holds, as its agent reads them from its storages. It has the name of its
+ * ClusterNode. The agent creates it, and recreates it if it is deleted. Placement and recovery choose by these
+ * reports.
+ */
+export interface DiskInventory {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "DiskInventory";
+  /**
+   * Has no settings.
+   */
+  spec: DiskInventorySpec;
+  /**
+   * What the node holds. Written by its agent: at once when a disk changes its role or a node is lost, and at most once
+   * a minute for copies that only advance.
+   */
+  status?: DiskInventoryStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Has no settings.
+ */
+export interface DiskInventorySpec {}
+
+/**
+ * What the node holds. Written by its agent: at once when a disk changes its role or a node is lost, and at most once
+ * a minute for copies that only advance.
+ */
+export interface DiskInventoryStatus {
+  /**
+   * The number of disks, copies and branches.
+   */
+  summary?: string;
+  /**
+   * The local storages that the Cluster gives this node.
+   */
+  storages?: StorageReport[];
+  /**
+   * All volumes and branches on these storages, also those of no Guest.
+   */
+  disks?: DiskReport[];
+}
+
+/**
+ * One storage.
+ */
+export interface StorageReport {
+  /**
+   * Its name in the Cluster.
+   */
+  name: string;
+  /**
+   * Guests use only a storage that is Available. Another state is reported when it has lasted for a minute.
+   */
+  state: StorageState;
+}
+
+/**
+ * Guests use only a storage that is Available. Another state is reported when it has lasted for a minute.
+ */
+export type StorageState = "Available" | "Missing" | "Suspended" | "Full";
+export const StorageState = ["Available", "Missing", "Suspended", "Full"] as const;
+
+/**
+ * One volume.
+ */
+export interface DiskReport {
+  /**
+   * Number of its guest.
+   */
+  vmid: number;
+  /**
+   * Name of the volume.
+   */
+  volume: string;
+  /**
+   * The storage that it is on.
+   */
+  storageName: string;
+  /**
+   * Uid of the Guest object that it belongs to. Absent if the volume does not record one.
+   */
+  uid?: string;
+  /**
+   * Own: the guest runs or ran with it here. Copy: replicated here, and part of a complete set. Incomplete: a copy that
+   * no guest can start from. Branch: data of a RecoveryPoint. Missing: the guest last ran with it here, and it is gone.
+   */
+  role: DiskRole;
+  /**
+   * The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record one.
+   */
+  run?: number;
+  /**
+   * Orders the snapshots of one run.
+   */
+  sequence?: number;
+  /**
+   * It has everything that this run wrote.
+   */
+  final?: boolean;
+  /**
+   * The snapshot from which the guest would go on with a copy.
+   */
+  snapshotName?: string;
+  /**
+   * It has everything that the guest wrote until this time.
+   */
+  dataTime?: string;
+}
+
+/**
+ * Own: the guest runs or ran with it here. Copy: replicated here, and part of a complete set. Incomplete: a copy that
+ * no guest can start from. Branch: data of a RecoveryPoint. Missing: the guest last ran with it here, and it is gone.
+ */
+export type DiskRole = "Own" | "Copy" | "Incomplete" | "Branch" | "Missing";
+export const DiskRole = ["Own", "Copy", "Incomplete", "Branch", "Missing"] as const;
 
 /**
  * Puts all guests with certain labels under HA: it makes and owns an HAResource for each. HAResources that were made

@@ -202,6 +202,7 @@ export const WRITERS: readonly Writer[] = [
     creates: true,
     deletes: true,
   },
+  { kind: "DiskInventory", ...OWN_AGENT, owns: ["status"], creates: true },
   { kind: "Migration", ...CRM, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", ...OWN_AGENT, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", manager: MANAGERS.console, who: "console controller", owns: [], deletes: true },

@@ -5,6 +5,8 @@ import {
   type Cluster,
   type ClusterNode,
   COROSYNC_CONFIG,
+  DISK_INVENTORIES,
+  type DiskInventory,
   GUESTS,
   type Guest,
   HA_GROUPS,
@@ -22,7 +24,16 @@ import {
   resolveRule,
   theCluster,
 } from "../crds/index.ts";
-import { CONFIG_MAPS, EVENTS, type Event, ForbiddenError, type KubeApi, LEASES, type Lease } from "../kube/index.ts";
+import {
+  CONFIG_MAPS,
+  EVENTS,
+  type Event,
+  ForbiddenError,
+  type KubeApi,
+  LEASES,
+  type Lease,
+  NotFoundError,
+} from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 
 /** All objects of one cluster, read at one moment. The input of the rendering functions. */
@@ -35,6 +46,8 @@ export interface ClusterView {
   readonly groups: readonly ResolvedGroup[];
   readonly rules: readonly ResolvedRule[];
   readonly jobs: readonly ReplicationJob[];
+  /** Empty when the user may not read them, or the cluster has no such kind. */
+  readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
   /** Undefined when the user may not read Leases. */
   readonly leases: readonly Lease[] | undefined;
@@ -48,7 +61,7 @@ type Reader = Pick<KubeApi, "list">;
 export async function readCluster(client: Reader, namespace: string, nowMs: number): Promise<ClusterView> {
   const cluster = await findCluster(client, namespace);
   const inNamespace = { namespace };
-  const [nodes, guests, resources, groups, rules, jobs, migrations, leases] = await Promise.all([
+  const [nodes, guests, resources, groups, rules, jobs, migrations, leases, inventories] = await Promise.all([
     client.list(CLUSTER_NODES, inNamespace),
     client.list(GUESTS, inNamespace),
     client.list(HA_RESOURCES, inNamespace),
@@ -57,6 +70,7 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
     client.list(REPLICATION_JOBS, inNamespace),
     client.list(MIGRATIONS, inNamespace),
     leasesIfAllowed(client, namespace),
+    inventoriesIfServed(client, namespace),
   ]);
   const selectable = { nodes: nodes.items, guests: guests.items, resources: resources.items };
   return {
@@ -69,6 +83,7 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
     rules: byName(rules.items).map((rule) => resolveRule(rule, selectable)),
     jobs: byName(jobs.items),
     migrations: byName(migrations.items),
+    inventories,
     leases,
     nowMs,
   };
@@ -102,6 +117,15 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
   const clusters = await ifAllowed(() => client.list(CLUSTERS));
   if (clusters === undefined) return undefined;
   return [...new Set(clusters.items.map(({ metadata }) => metadata.namespace ?? ""))].sort();
+}
+
+/** The plugin may be newer than the cluster. */
+async function inventoriesIfServed(client: Reader, namespace: string): Promise<readonly DiskInventory[]> {
+  const found = await ifAllowed(() => client.list(DISK_INVENTORIES, { namespace })).catch((error: unknown) => {
+    if (error instanceof NotFoundError) return undefined;
+    throw error;
+  });
+  return found?.items ?? [];
 }
 
 async function leasesIfAllowed(client: Reader, namespace: string): Promise<Lease[] | undefined> {

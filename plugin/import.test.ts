@@ -93,6 +93,7 @@ test("the objects ask for the cluster that runs: after the consent, no further c
     guests: [],
     resources: [],
     jobs: [],
+    inventories: [],
     published,
     keyFingerprint: "k",
     agents: new Map(

@@ -1,17 +1,18 @@
+import { onRecord, place, type NodeVerdict as Verdict, worldOf } from "../controllers/ha/index.ts";
 import {
   type ClusterNode,
-  copyTimes,
-  dataTimesOf,
+  dataByNode,
   findCondition,
   type Guest,
   type HAResource,
+  hadDisks,
   isLeaving,
-  NOT_CONFIRMED,
+  type NodeData,
   type ResolvedRule,
   UNKNOWN_TIME,
-  volumesOf,
   whyNotStartable,
 } from "../crds/index.ts";
+import { named } from "../lib/named.ts";
 import { duration } from "./age.ts";
 import type { ClusterView } from "./cluster-view.ts";
 
@@ -21,7 +22,7 @@ export interface NodeVerdict {
   readonly state: string;
   /** The higher, the more preferred; undefined where neither a group nor a rule names the node. */
   readonly priority: number | undefined;
-  /** The guest's data there: `here`, `shared`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
+  /** The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
    * or "" for a guest without volumes or node. */
   readonly data: string;
   readonly verdict: string;
@@ -37,29 +38,32 @@ export interface Preference {
   readonly strict: boolean;
 }
 
-/**
- * Each node with the reasons for and against it, from the objects. The controller makes the real decision and also considers the load. This
- * shows only the hard reasons.
- */
+/** Each node with the verdict of the CRM's placement. Of the possible nodes, the load decides. */
 export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Guest | undefined): NodeVerdict[] {
+  const { name: id } = resource.metadata;
+  const { state, view: seen } = onRecord({ ...view, leases: view.leases ?? [] }, view.nowMs);
+  const world = worldOf(state, seen);
+  const record = named(state.guests, id) ?? { node: guest?.status?.nodeName ?? "", triedNodes: [] };
+  // Its own node can send the data in a move, but not in a recovery.
+  const inMove = place(id, record, "retry", world).verdicts();
+  const others = { ...world, placeable: world.placeable.filter((node) => node !== record.node) };
+  const inRecovery = place(id, record, "recover", others).verdicts();
   const preference = preferenceOf(view, resource);
-  const best = bestPriority(view, preference);
+  const best = Math.max(...world.placeable.map((node) => preference?.priorities.get(node) ?? -Infinity));
   return view.nodes.map((node) => {
     const { name } = node.metadata;
     const priority = preference?.priorities.get(name);
-    const isHere = (resource.status?.nodeName ?? guest?.status?.nodeName) === name;
-    const unfit = guest && whyNotStartable(guest, node);
-    const against = objection(view, resource, node, preference) ?? (unfit && `${name} ${unfit}`);
-    const data = dataOn(view, guest, name);
-    const lacks = guest && lackOf(view, resource, guest, name);
+    const isHere = record.node === name;
+    const against = objection(inMove.get(name), node, { view, resource, guest, preference });
+    const lacks = lackOf(inRecovery.get(name), named(named(seen.guests, id)?.data ?? {}, name));
     const verdict = isHere ? here(against) : (against ?? `${rank(priority, best, preference)}${lacks ?? ""}`);
     return {
       node: name,
       state: node.status?.state ?? "not joined",
       priority,
-      data,
+      data: dataOn(view, guest, name),
       verdict,
-      possible: against === undefined && (isHere || lacks === undefined),
+      possible: against === undefined && (isHere || lacks === undefined || inRecovery.get(name) === "OlderData"),
     };
   });
 }
@@ -96,77 +100,69 @@ function prioritiesOf(nodes: readonly { name: string; priority: number }[]): Map
   return new Map(nodes.map(({ name, priority }) => [name, priority]));
 }
 
-/** The highest priority of which a node can take guests. */
-function bestPriority(view: ClusterView, preference: Preference | undefined): number | undefined {
-  const usable = view.nodes
-    .filter((node) => unusable(node) === undefined)
-    .map(({ metadata }) => preference?.priorities.get(metadata.name))
-    .filter((priority) => priority !== undefined);
-  return usable.length === 0 ? undefined : Math.max(...usable);
-}
-
 function here(against: string | undefined): string {
   return against === undefined ? "it is here" : `it is here, but ${against}`;
 }
 
-function rank(priority: number | undefined, best: number | undefined, preference: Preference | undefined): string {
+function rank(priority: number | undefined, best: number, preference: Preference | undefined): string {
   if (preference === undefined) return "possible";
   if (priority === undefined)
-    return best === undefined
+    return best === -Infinity
       ? `possible: no node of ${preference.from} can take it`
       : `only when no node of ${preference.from} can take it`;
-  return best !== undefined && priority < best ? `possible when no node of priority ${best} can take it` : "possible";
+  return priority < best ? `possible when no node of priority ${best} can take it` : "possible";
 }
 
-function objection(
-  view: ClusterView,
-  resource: HAResource,
-  node: ClusterNode,
-  preference: Preference | undefined,
-): string | undefined {
+interface Subject {
+  readonly view: ClusterView;
+  readonly resource: HAResource;
+  readonly guest: Guest | undefined;
+  readonly preference: Preference | undefined;
+}
+
+function objection(verdict: Verdict | undefined, node: ClusterNode, subject: Subject): string | undefined {
+  const { view, resource, guest, preference } = subject;
   const { name } = node.metadata;
-  const { triedNodeNames = [], crashed } = resource.status?.attempts ?? {};
-  const failed = crashed ? "it failed here" : "it did not start here";
-  return (
-    unusable(node) ??
-    (preference?.strict === true && !preference.priorities.has(name)
-      ? `${preference.from} allows its own nodes only`
-      : undefined) ??
-    apartFrom(view, resource.metadata.name, name) ??
-    (triedNodeNames.includes(name) ? failed : undefined)
-  );
+  switch (verdict) {
+    case "NotOnline":
+      return unusable(node);
+    case "WatchdogUnavailable":
+      return `the watchdog of ${name} cannot be armed`;
+    case "NotAllowed":
+      return `${preference?.from ?? "a rule of a guest that it is kept with"} allows its own nodes only`;
+    case "CannotStart":
+      return `${name} ${guest && whyNotStartable(guest, node)}`;
+    case "FailedThere":
+      return resource.status?.attempts?.crashed ? "it failed here" : "it did not start here";
+    case "StorageFailed":
+      return `its storage on ${name} has failed`;
+    case "MustStayApart":
+      return apartFrom(view, resource.metadata.name, name) ?? "a guest that it is kept with must stay away from it";
+    default:
+      return undefined;
+  }
 }
 
 /** Why a node takes no guest at all. */
-function unusable(node: ClusterNode): string | undefined {
+function unusable(node: ClusterNode): string {
   const { name } = node.metadata;
   const state = node.status?.state;
   if (state === undefined) return `${name} has not joined yet`;
   if (isLeaving(node)) return `${name} leaves the cluster`;
   if (state === "Maintenance" || node.spec.availability === "Maintenance") return `${name} is in maintenance`;
   if (state !== "Online") return `${name} is ${state}`;
-  const ready = findCondition(node, "AgentReady");
-  return ready?.status === "False" ? `the agent of ${name} is not ready (${ready.reason})` : undefined;
+  return `the agent of ${name} is not ready (${findCondition(node, "AgentReady")?.reason})`;
 }
 
-/** Why HA does not recover the guest there. Its own node, while it is online, can send the data. */
-function lackOf(view: ClusterView, resource: HAResource, guest: Guest, node: string): string | undefined {
-  const missing = volumesOf(guest).find(({ storageName: storage }) => {
-    const nodes = view.cluster.spec.storages?.find(({ name }) => name === storage)?.nodeNames;
-    return nodes !== undefined && !nodes.includes(node);
-  });
-  if (missing !== undefined) return `; without storage ${missing.storageName} it cannot start there`;
-  if (dataOn(view, guest, node).startsWith("none")) return "; without a copy of its data it cannot start there";
-  const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  const time = dataTimesOf(guest, view.cluster, jobs, view.nowMs)(node) ?? 0;
-  if (time === 0) return "; a volume is not replicated, so it cannot start there";
-  // The age of data counts until their node was lost.
-  const ready = findCondition(guest, "Ready");
-  const until = ready?.reason === NOT_CONFIRMED ? Date.parse(ready.lastTransitionTime) : view.nowMs;
-  const { maxDataAgeSeconds = Infinity } = resource.spec;
-  return until - time > maxDataAgeSeconds * 1000
-    ? "; its copy is older than maxDataAgeSeconds, so only with your consent"
-    : undefined;
+/** Why HA does not recover the guest there. */
+function lackOf(verdict: Verdict | undefined, data: NodeData | undefined): string | undefined {
+  if (data?.is === "NoStorage") return `; without storage ${data.volume.storageName} it cannot start there`;
+  if (data?.is === "NoCopy")
+    return data.volume.replicate
+      ? "; without a copy of its data it cannot start there"
+      : `; volume ${data.volume.name} is not replicated, so it cannot start there`;
+  if (verdict === "DataTooOld") return "; its copy is older than maxDataAgeSeconds, so only with your consent";
+  return verdict === "OlderData" ? "; a recovery takes a newer copy first" : undefined;
 }
 
 function apartFrom(view: ClusterView, resource: string, node: string): string | undefined {
@@ -197,22 +193,25 @@ export function whereDataIs(view: ClusterView, guest: Guest | undefined): string
   if (newest === undefined) return undefined;
   const others = view.nodes.map(({ metadata: { name } }) => ({ name, data: dataOn(view, guest, name) }));
   if (others.some(({ data }) => data === "shared")) return "on a shared storage";
-  const copies = others.filter(({ data }) => data.endsWith(" old")).map(({ name, data }) => `${name} (${data})`);
-  return `newest on ${newest}; ${copies.length === 0 ? "no copy elsewhere" : `copies on ${copies.join(", ")}`}`;
+  const copies = others
+    .filter(({ data }) => data.endsWith(" old") || data === "current")
+    .map(({ name, data }) => `${name} (${data})`);
+  const isLost = others.some(({ data }) => data === "lost");
+  return `${isLost ? "lost" : "newest"} on ${newest}; ${copies.length === 0 ? "no copy elsewhere" : `copies on ${copies.join(", ")}`}`;
 }
 
 function dataOn(view: ClusterView, guest: Guest | undefined, node: string): string {
   const newest = newestDataOn(guest);
   if (guest === undefined || newest === undefined) return "";
   const volumes = guest.spec.volumes ?? [];
-  if (newest === node) return "here";
+  const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const data = dataByNode(guest, [node], { ...view, jobs, wallMs: view.nowMs }).get(node);
+  if (newest === node) return data?.is === "Newest" ? "here" : "lost";
   const storages = view.cluster.spec.storages ?? [];
   if (volumes.every(({ storageName: storage }) => storages.find(({ name }) => name === storage)?.shared === true))
     return "shared";
-  const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
-  const copyTime = copyTimes(jobs, view.nowMs).get(node);
-  if (copyTime === UNKNOWN_TIME) return "? old";
-  if (copyTime !== undefined) return `${duration(view.nowMs - copyTime)} old`;
+  if (data?.is === "Newest" && hadDisks(guest)) return "current";
+  if (data?.is === "Older") return data.time === UNKNOWN_TIME ? "? old" : `${duration(view.nowMs - data.time)} old`;
   return jobs.some(({ spec, status }) => (status?.targetNodeName ?? spec.targetNodeName) === node)
     ? "none yet"
     : "none";

@@ -25,6 +25,7 @@ annotations:
     - {kind: ReplicationJob, version: v1alpha1, name: replicationjobs.quorate.dev, displayName: Replication job, description: "Scheduled replication of a guest's volumes to another node"}
     - {kind: ReplicationPolicy, version: v1alpha1, name: replicationpolicies.quorate.dev, displayName: Replication policy, description: "Replicates all guests with certain labels"}
     - {kind: RecoveryPoint, version: v1alpha1, name: recoverypoints.quorate.dev, displayName: Recovery point, description: "Data that a failover left behind"}
+    - {kind: DiskInventory, version: v1alpha1, name: diskinventories.quorate.dev, displayName: Disk inventory, description: "The disks and copies that one node holds"}
     - {kind: HAPolicy, version: v1alpha1, name: hapolicies.quorate.dev, displayName: HA policy, description: "Puts all guests with certain labels under HA"}
     - {kind: Migration, version: v1alpha1, name: migrations.quorate.dev, displayName: Migration, description: "One move of a guest to another node"}
     - {kind: ConsoleSession, version: v1alpha1, name: consolesessions.quorate.dev, displayName: Console session, description: "One connection of a user to a console"}

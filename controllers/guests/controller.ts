@@ -11,6 +11,7 @@ import {
   theCluster,
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, patch, rfc3339 } from "../../kube/index.ts";
+import { bind, type Given } from "../binding.ts";
 import { conditionWrite } from "../conditions.ts";
 import {
   apart,
@@ -24,7 +25,6 @@ import {
   tell,
   type Work,
 } from "../runtime/index.ts";
-import { bind, type Given } from "./bind.ts";
 import { allocateVmids } from "./ids.ts";
 import { decidePlaces, type Verdict, withGiven } from "./places.ts";
 import { noteUsed, reservedBefore, usedBefore } from "./used-vmids.ts";
@@ -76,7 +76,7 @@ export function planGuests(
   // A restored Cluster takes its guests from the hosts, with a person's consent.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
   const alive = [...snapshot.agents()].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
-  const now = { ...snapshot, ...present, cluster, alive: new Set(alive) };
+  const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
   const verdicts = decidePlaces(now);
   const gives = [...verdicts.values()].some((verdict) => "given" in verdict) || now.guests.some(lacksNumber);
   if (gives && present === undefined) return { needs: ["present"] };

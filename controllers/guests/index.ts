@@ -1,5 +1,3 @@
 /** The values that controllers give to guests: their numbers and nodes. The only way in. */
 export { adoptGuest, type GuestAdoption, type On } from "./adopt-guest.ts";
-export { bind } from "./bind.ts";
 export { guestsController } from "./controller.ts";
-export { NOT_PLACED } from "./places.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { ClusterNode, Guest } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { type Neighbourhood, placeNew } from "./placement.ts";
+import { type Neighbourhood, Places } from "./placement.ts";
 
 const object = <T>(kind: string, name: string, spec: object, status: object = {}) =>
   ({
@@ -36,8 +36,10 @@ function place(subject: Guest, around: { [Kind in keyof Neighbourhood]?: unknown
     resources: [],
     groups: [],
     rules: [],
+    ...{ jobs: [], inventories: [], leases: [], migrations: [], wallMs: 0 },
+    ...around,
   };
-  const answer = placeNew(subject, { ...all, ...around } as Neighbourhood);
+  const answer = new Places({ ...all, guests: [...all.guests, subject] } as Neighbourhood).choose(subject);
   return typeof answer === "string" ? answer : `${answer.reason}: ${answer.message}`;
 }
 

@@ -1,36 +1,11 @@
-/** Chooses the node of a guest that never had one. Pure. */
-import {
-  bytesOf,
-  type Cluster,
-  type ClusterNode,
-  type Guest,
-  type HAGroup,
-  type HAResource,
-  type HARule,
-  isLeaving,
-  type ResolvedGroup,
-  type ResolvedRule,
-  resolveGroup,
-  resolveRule,
-  whyNotStartable,
-} from "../../crds/index.ts";
+/** Chooses the node of a guest that never had one, by the CRM's placement. Pure. */
+import { bytesOf, type ClusterNode, type Guest, isLeaving, whyNotStartable } from "../../crds/index.ts";
+import { named } from "../../lib/named.ts";
+import { type ClusterObjects, type NodeVerdict, onRecord, place, type World, worldOf } from "../ha/index.ts";
 import { lowest } from "../ranking.ts";
 
 /** What the choice depends on, of one namespace. */
-export interface Neighbourhood {
-  readonly cluster: Cluster;
-  readonly nodes: readonly ClusterNode[];
-  readonly guests: readonly Guest[];
-  readonly resources: readonly HAResource[];
-  readonly groups: readonly HAGroup[];
-  readonly rules: readonly HARule[];
-}
-
-/** Its rules and groups say everything by name. */
-interface Resolved extends Omit<Neighbourhood, "groups" | "rules"> {
-  readonly groups: readonly ResolvedGroup[];
-  readonly rules: readonly ResolvedRule[];
-}
+export type Neighbourhood = ClusterObjects & { readonly wallMs: number };
 
 /** Why a guest has no node yet, and what to do. */
 export interface Obstacle {
@@ -38,119 +13,107 @@ export interface Obstacle {
   readonly message: string;
 }
 
-/**
- * The node where a new guest is made. The wish of its user counts, or nothing: a wish that cannot be met is an obstacle, never another node.
- * Without a wish it is the best node that can have the guest: apart from those that it must stay apart from, preferred by its group or rules, with
- * those that it belongs to, with the least load, the first by name.
- */
-export function placeNew(guest: Guest, among: Neighbourhood): string | Obstacle {
-  const { initialNodeName: wish } = guest.spec;
-  const groups = among.groups.map((group) => resolveGroup(group, among));
-  const around = { ...among, groups, rules: among.rules.map((rule) => resolveRule(rule, among)) };
-  const preferences = preferencesOf(guest, around);
-  const nodes = around.nodes.map((node) => ({
-    name: node.metadata.name,
-    obstacle: obstacleAt(node, guest, preferences, around),
-    node,
-  }));
-  if (wish !== undefined) {
-    const wished = nodes.find(({ name }) => name === wish);
-    if (wished !== undefined && wished.obstacle === undefined) return wish;
-    const why = wished === undefined ? "is no ClusterNode of this namespace" : wished.obstacle;
-    const message = `"${wish}", where spec.initialNodeName wants it to be made, ${why}; it waits for that node. To have it made elsewhere, name another one or remove the field`;
+/** A wish for a node goes before these. */
+const WISHABLE: ReadonlySet<NodeVerdict | undefined> = new Set(["Possible", "LessPreferred", "MustStayApart"] as const);
+
+/** The nodes of all guests while new ones are placed. A stopped guest counts too: its disks are there. */
+export class Places {
+  readonly #around: Neighbourhood;
+  readonly #world: World;
+  readonly #nodeOf = new Map<string, string>();
+  /** By node: what its guests are defined with. */
+  readonly #defined = new Map<string, { cpu: number; bytes: number }>();
+
+  constructor(around: Neighbourhood) {
+    this.#around = around;
+    const { state, view } = onRecord(around, around.wallMs);
+    // A guest is made without a watchdog.
+    const nodes = Object.entries(view.nodes).map(([name, { watchdogProblem: _, ...node }]) => [name, node] as const);
+    this.#world = worldOf(state, { ...view, nodes: Object.fromEntries(nodes) });
+    for (const guest of around.guests) this.add(guest, guest.status?.nodeName);
+  }
+
+  /** The guest counts on this node for those that are placed after it. */
+  add({ metadata, spec }: Guest, node: string | undefined): void {
+    if (node === undefined) return;
+    this.#nodeOf.set(metadata.name, node);
+    const { cpu = 0, bytes = 0 } = this.#defined.get(node) ?? {};
+    this.#defined.set(node, { cpu: cpu + spec.resources.cpu, bytes: bytes + bytesOf(spec.resources.memory) });
+  }
+
+  /** The wish of its user counts, or nothing: a wish that cannot be met is an obstacle, never another node. */
+  choose(guest: Guest): string | Obstacle {
+    const { node, verdicts } = place(guest.metadata.name, { node: "", triedNodes: [] }, "recover", this.#for(guest));
+    const { initialNodeName: wish } = guest.spec;
+    if (wish === undefined && node !== undefined) return node;
+    const found = verdicts();
+    if (wish !== undefined && WISHABLE.has(found.get(wish))) return wish;
+    const { nodes } = this.#around;
+    const why = (each: ClusterNode) => this.#words(found.get(each.metadata.name), guest, each);
+    if (wish === undefined) {
+      const message = nodes.map((each) => `"${each.metadata.name}" ${why(each)}`).join("; ");
+      return { reason: "NoNodeFits", message: message || "there is no ClusterNode; apply one for each host" };
+    }
+    const wished = nodes.find(({ metadata }) => metadata.name === wish);
+    const message = `"${wish}", where spec.initialNodeName wants it to be made, ${wished === undefined ? "is no ClusterNode of this namespace" : why(wished)}; it waits for that node. To have it made elsewhere, name another one or remove the field`;
     return { reason: "InitialNodeNotPossible", message };
   }
-  const fitting = nodes.filter(({ obstacle }) => obstacle === undefined).map(({ node }) => node);
-  const best = lowest(
-    fitting,
-    (node) => rankOf(node, guest, preferences, around),
-    ({ metadata }) => metadata.name,
-  );
-  if (best !== undefined) return best.metadata.name;
-  const why = nodes.map(({ name, obstacle }) => `"${name}" ${obstacle}`).join("; ");
-  return { reason: "NoNodeFits", message: why === "" ? "there is no ClusterNode; apply one for each host" : why };
-}
 
-/** Nodes that its group or a rule names, with their priorities. */
-interface Preference {
-  readonly source: string;
-  readonly isRequired: boolean;
-  readonly nodes: ReadonlyMap<string, number>;
-}
-
-function preferencesOf({ metadata: { name } }: Guest, { resources, groups, rules }: Resolved): Preference[] {
-  const groupName = resources.find(({ metadata }) => metadata.name === name)?.spec.groupName;
-  const group = groups.find(({ metadata }) => metadata.name === groupName);
-  const affinities = rules.flatMap(({ metadata, spec: { enabled, nodeAffinity } }) =>
-    enabled && nodeAffinity?.guestNames.includes(name)
-      ? [{ source: `HARule "${metadata.name}"`, ...nodeAffinity }]
-      : [],
-  );
-  return [...(group === undefined ? [] : [{ source: `HAGroup "${groupName}"`, ...group.spec }]), ...affinities].map(
-    ({ source, enforcement, nodes }) => ({
-      source,
-      isRequired: enforcement === "Required",
-      nodes: new Map(nodes.map((node) => [node.name, node.priority])),
-    }),
-  );
-}
-
-/** Why the node cannot have the guest now, as the end of a sentence that begins with its name. */
-function obstacleAt(
-  { metadata, spec, status }: ClusterNode,
-  guest: Guest,
-  preferences: readonly Preference[],
-  { cluster }: Resolved,
-): string | undefined {
-  const { name } = metadata;
-  if (isLeaving({ metadata, spec })) return "is being removed";
-  if (spec.availability === "Maintenance") return "is in maintenance";
-  if (status?.state !== "Online") return "is not online";
-  const forbidding = preferences.find(({ isRequired, nodes }) => isRequired && !nodes.has(name));
-  if (forbidding !== undefined) return `is not allowed by ${forbidding.source}`;
-  for (const { storageName } of guest.spec.volumes ?? []) {
-    const storage = cluster.spec.storages?.find((each) => each.name === storageName);
-    if (storage === undefined || storage.nodeNames?.includes(name) === false)
-      return `has no storage "${storageName}" (Cluster.spec.storages)`;
+  /** Nothing of a new guest is measured yet, so every scheduler compares defined sizes. */
+  #for(guest: Guest): World {
+    const world = this.#world;
+    const { loads, guests } = world;
+    const command = { uid: "", action: "None" } as const;
+    const get: World["guests"]["get"] = (id) => {
+      const node = this.#nodeOf.get(id);
+      return node === undefined ? node : { state: "Started", node, since: 0, command, triedNodes: [], relocations: 0 };
+    };
+    const best: World["loads"]["best"] = (_, candidates) =>
+      lowest(
+        candidates,
+        (node) => [this.#loadWith(guest, node)],
+        (node) => node,
+      );
+    return {
+      ...world,
+      guests: { ids: guests.ids, get },
+      loads: { nodes: loads.nodes, sizeOn: (view, capacity) => loads.sizeOn(view, capacity), best },
+    };
   }
-  return whyNotStartable(guest, { status });
-}
 
-/** The smaller comes first, at the first difference. */
-function rankOf(node: ClusterNode, guest: Guest, preferences: readonly Preference[], around: Resolved): number[] {
-  const { name } = node.metadata;
-  const [priority = 0] = preferences.map(({ nodes }) => nodes.get(name) ?? -1);
-  return [
-    partnersOn(name, guest, "Apart", around),
-    -priority,
-    -partnersOn(name, guest, "Together", around),
-    loadWith(node, guest, around),
-  ];
-}
+  /** The larger part of the node's CPUs or memory that its guests are defined with, together with this one. A node of unknown size is full. */
+  #loadWith({ spec: { resources } }: Guest, node: string): number {
+    const capacity = named(this.#world.view.nodes, node)?.capacity;
+    if (!capacity?.cpu || !capacity.memory) return Number.POSITIVE_INFINITY;
+    const { cpu = 0, bytes = 0 } = this.#defined.get(node) ?? {};
+    return Math.max((cpu + resources.cpu) / capacity.cpu, (bytes + bytesOf(resources.memory)) / capacity.memory);
+  }
 
-/** How many guests are bound to the node that rules keep together with this one, or apart from it. */
-function partnersOn(
-  node: string,
-  { metadata: { name } }: Guest,
-  affinity: "Together" | "Apart",
-  { rules, guests }: Resolved,
-): number {
-  const named = rules.flatMap(({ spec: { enabled, guestAffinity } }) =>
-    enabled && guestAffinity?.affinity === affinity && guestAffinity.guestNames.includes(name)
-      ? guestAffinity.guestNames
-      : [],
-  );
-  const partners = new Set(named.filter((each) => each !== name));
-  return guests.filter(({ metadata, status }) => status?.nodeName === node && partners.has(metadata.name)).length;
-}
+  /** The end of a sentence that begins with the node's name. */
+  #words(verdict: NodeVerdict | undefined, guest: Guest, node: ClusterNode): string {
+    const view = named(this.#world.view.guests, guest.metadata.name);
+    const data = named(view?.data ?? {}, node.metadata.name);
+    const storage = data !== undefined && "volume" in data ? data.volume.storageName : "";
+    switch (verdict) {
+      case "NotAllowed":
+        return `is not allowed by ${this.#requirer(guest.metadata.name) ?? `HAGroup "${view?.group}"`}`;
+      case "NoStorage":
+        return `has no storage "${storage}" (Cluster.spec.storages)`;
+      case "StorageFailed":
+        return `cannot use its storage "${storage}"`;
+      case "CannotStart":
+        return whyNotStartable(guest, node) ?? "cannot start it";
+      case "MustStayApart":
+        return "has a guest that an HARule keeps apart from it";
+      default:
+        if (isLeaving(node)) return "is being removed";
+        return node.spec.availability === "Maintenance" ? "is in maintenance" : "is not online";
+    }
+  }
 
-/** The larger part of the node's CPUs or memory that its guests are defined with, together with this one. A node of unknown size is full. */
-function loadWith({ metadata, status }: ClusterNode, guest: Guest, { guests }: Resolved): number {
-  const { cpu = 0, memoryBytes = 0 } = status?.capacity ?? {};
-  const sizes = [guest, ...guests.filter((each) => each.status?.nodeName === metadata.name)].map(
-    ({ spec }) => spec.resources,
-  );
-  const cpus = sizes.reduce((sum, size) => sum + size.cpu, 0);
-  const bytes = sizes.reduce((sum, size) => sum + bytesOf(size.memory), 0);
-  return cpu === 0 || memoryBytes === 0 ? Number.POSITIVE_INFINITY : Math.max(cpus / cpu, bytes / memoryBytes);
+  #requirer(guest: string): string | undefined {
+    const { rules } = this.#world.view;
+    const rule = rules.find((each) => each.kind === "prefer-nodes" && !each.disabled && each.guests.includes(guest));
+    return rule && `HARule "${rule.id}"`;
+  }
 }

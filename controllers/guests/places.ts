@@ -1,7 +1,7 @@
 /** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
 import { byAge, type Guest, STORE_WENT_BACK } from "../../crds/index.ts";
-import type { Given } from "./bind.ts";
-import { type Neighbourhood, placeNew } from "./placement.ts";
+import type { Given, NotPlaced } from "../binding.ts";
+import { type Neighbourhood, Places } from "./placement.ts";
 import { type Witnesses, whereaboutsOf } from "./whereabouts.ts";
 
 export type Verdict =
@@ -9,26 +9,15 @@ export type Verdict =
   /** As the condition Ready of the guest says it. */
   | { readonly reason: NotPlaced; readonly message: string };
 
-const REASONS = [
-  "HostsAsked",
-  "PlaceUnclear",
-  "NotAdopted",
-  "InitialNodeNotPossible",
-  "NoNodeFits",
-  "VmidTaken",
-  "NoVmidLeft",
-] as const;
-type NotPlaced = (typeof REASONS)[number];
-
-/** The reasons of the condition Ready of a guest without a node. */
-export const NOT_PLACED: ReadonlySet<string> = new Set(REASONS);
-
 /** By guest. The older ones choose first, and each one counts for those after it. */
 export function decidePlaces(around: Neighbourhood & Witnesses): ReadonlyMap<string, Verdict> {
   const verdicts = new Map<string, Verdict>();
   let { guests } = around;
+  let places: Places | undefined;
   for (const guest of guests.filter(isUnplaced).sort(byAge)) {
-    const verdict = decide(guest, { ...around, guests });
+    places ??= new Places(around);
+    const verdict = decide(guest, { ...around, guests }, places);
+    if ("given" in verdict) places.add(guest, verdict.given.nodeName);
     verdicts.set(guest.metadata.name, verdict);
     if ("given" in verdict) guests = guests.map((each) => (each === guest ? withGiven(guest, verdict.given) : each));
   }
@@ -43,7 +32,7 @@ export function withGiven(guest: Guest, given: Given): Guest {
   return { ...guest, status: { ...guest.status, ...given } };
 }
 
-function decide(guest: Guest, around: Neighbourhood & Witnesses): Verdict {
+function decide(guest: Guest, around: Neighbourhood & Witnesses, places: Places): Verdict {
   const { conditions = [] } = around.cluster.status ?? {};
   if (conditions.some(({ type, status }) => type === STORE_WENT_BACK && status === "True"))
     return {
@@ -59,6 +48,6 @@ function decide(guest: Guest, around: Neighbourhood & Witnesses): Verdict {
   const whereabouts = whereaboutsOf(guest, around);
   if (whereabouts.is === "Known") return whereabouts;
   if (whereabouts.is !== "New") return { reason: whereabouts.is, message: whereabouts.message };
-  const place = placeNew(guest, around);
+  const place = places.choose(guest);
   return typeof place === "string" ? { given: { nodeName: place } } : place;
 }

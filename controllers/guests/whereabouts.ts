@@ -15,8 +15,8 @@ import {
   type ReplicationJob,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../kube/index.ts";
+import type { Given } from "../binding.ts";
 import { adoptGuest, type GuestAdoption, type On } from "./adopt-guest.ts";
-import type { Given } from "./bind.ts";
 
 /** All who may know where a guest was. */
 export interface Witnesses {

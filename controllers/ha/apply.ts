@@ -11,7 +11,7 @@ import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, tak
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { bind } from "../guests/index.ts";
+import { bind } from "../binding.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type Known, type ProvenFence, writeOf } from "./effect-writes.ts";

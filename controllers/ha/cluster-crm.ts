@@ -20,7 +20,7 @@ import type { ClusterObjects } from "./objects.ts";
 import type { ObserverInput } from "./observer.ts";
 import { proofWrite } from "./proof-display.ts";
 import { sightOf } from "./readiness.ts";
-import { type OnRecord, readOnRecord } from "./reading.ts";
+import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
 import { isAtRest } from "./rest.ts";
 import { withdrawnWords } from "./restored-words.ts";
@@ -161,6 +161,8 @@ export class ClusterCrm {
           this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#readAnew(leadership);
+        // This step follows a fence. A host may have sent its last difference a moment before it.
+        const reports = step === 0 ? {} : await readInventories(this.#options, leadership.signal);
         this.look();
         const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };
         const cached = this.#options.objects();
@@ -170,7 +172,7 @@ export class ClusterCrm {
         if (read !== undefined) this.#watch.takeTimings(read.cluster, read.nodes);
         steps += 1;
         this.#quiet = undefined;
-        const { leasesChanged, quiet } = await this.#step({ ...cached, ...read }, leadership);
+        const { leasesChanged, quiet } = await this.#step({ ...cached, ...reports, ...read }, leadership);
         if (quiet) this.#quiet = known;
         if (leasesChanged) continue;
         this.#failures = 0;
@@ -286,10 +288,8 @@ export class ClusterCrm {
       ...this.#options,
       mayAct,
       signal,
-      notes: (guest, record) =>
-        failoverNotes(objects, guest, record, { elapsedMs: now, wallMs: clock.wallMs() }, (node) =>
-          observer.lastMemberAt(node),
-        ),
+      notes: (_, record) =>
+        failoverNotes(record, { elapsedMs: now, wallMs: clock.wallMs() }, (node) => observer.lastMemberAt(node)),
       sight: sightOf(objects, view, this.#isSettled(now)),
       confirmFence: (node, leases) =>
         this.#watch.confirm(

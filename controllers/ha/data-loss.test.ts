@@ -34,18 +34,21 @@ function web1({ limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: n
     status: { lastNodeName: "n1", volumes: [{ name: "root" }] },
   } as unknown as Guest;
   const until = (node: string) => (node === "n1" ? at(55) : 0);
-  return { resource, data: dataOf(resource, guest, jobs, { cluster, nodes, memberUntil: until, wallMs }) };
+  return {
+    resource,
+    data: dataOf(resource, guest, jobs, { cluster, inventories: [], nodes, memberUntil: until, wallMs }),
+  };
 }
 
 describe("the data of a guest", () => {
   it("may be of any age, or as old as was allowed when its node was lost", () => {
-    const dataTimes = { n1: Infinity, n2: at(50), n3: at(20) };
-    assert.deepEqual(web1().data, { dataTimes });
-    assert.deepEqual(web1({ limit: 600 }).data, { dataTimes, oldestData: at(45) });
+    assert.equal(web1().data.oldestData, undefined);
+    assert.equal(web1({ limit: 600 }).data.oldestData, at(45));
   });
 
   it("is the oldest of all where a clock that was ahead has stamped it", () => {
-    assert.deepEqual(web1({ wallMs: at(30) }).data.dataTimes, { n1: Infinity, n2: UNKNOWN_TIME, n3: at(20) });
+    const ranks = Object.values(web1({ wallMs: at(30) }).data.data).map(({ rank }) => rank);
+    assert.deepEqual(ranks, [Infinity, UNKNOWN_TIME, at(20)]);
   });
 
   it("may be older with a person's consent, which is for one recovery", () => {

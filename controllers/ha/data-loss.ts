@@ -1,9 +1,10 @@
 /** What a guest with local disks loses when its node is lost, and who may accept that. Pure. */
 import {
-  type Cluster,
   DATA_LOSS_ANNOTATION,
-  dataTimesOf,
+  type DataSources,
+  dataByNode,
   type Guest,
+  type GuestVolume,
   type HAResource,
   type ReplicationJob,
   UNKNOWN_TIME,
@@ -14,15 +15,13 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "dataTimes" | "oldestData">;
+type Data = Pick<GuestView, "data" | "oldestData">;
 
 /** Where data may be. */
-export interface DataPlaces {
-  readonly cluster: Cluster;
+export interface DataPlaces extends Omit<DataSources, "jobs"> {
   readonly nodes: readonly string[];
   /** When the node was last seen as a member, in milliseconds since the epoch. */
   readonly memberUntil: (node: string) => number;
-  readonly wallMs: number;
 }
 
 /**
@@ -33,22 +32,19 @@ export function dataOf(
   { metadata, spec, status }: HAResource,
   guest: Guest,
   jobs: readonly ReplicationJob[],
-  { cluster, nodes, memberUntil, wallMs }: DataPlaces,
+  { nodes, memberUntil, ...sources }: DataPlaces,
 ): Data {
   if ((guest.spec.volumes ?? []).length === 0) return {};
-  const timeOn = dataTimesOf(guest, cluster, jobs, wallMs);
-  const times = nodes.flatMap((node) => {
-    const time = timeOn(node);
-    return time === undefined ? [] : [[node, time] as const];
-  });
-  if (times.length === nodes.length && times.every(([, time]) => time === Infinity)) return {};
-  const dataTimes = Object.fromEntries(times);
+  const found = dataByNode(guest, nodes, { ...sources, jobs });
+  const isShared = ({ storageName }: GuestVolume) =>
+    sources.cluster.spec.storages?.some(({ name, shared }) => name === storageName && shared) === true;
+  if (guest.spec.volumes?.every(isShared) === true && [...found.values()].every(({ is }) => is === "Newest")) return {};
+  const data = Object.fromEntries(found);
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];
-  if (maxDataAgeSeconds === undefined || (accepted !== undefined && accepted === status?.command?.uid))
-    return { dataTimes };
-  const node = status?.nodeName ?? guest.status?.nodeName ?? "";
-  return { dataTimes, oldestData: memberUntil(node) - maxDataAgeSeconds * 1000 };
+  if (maxDataAgeSeconds === undefined || (accepted !== undefined && accepted === status?.command?.uid)) return { data };
+  const node = guest.status?.lastNodeName ?? status?.nodeName ?? guest.status?.nodeName ?? "";
+  return { data, oldestData: memberUntil(node) - maxDataAgeSeconds * 1000 };
 }
 
 /**
@@ -59,13 +55,14 @@ export function dataOf(
 export function freshness(
   { metadata: { name, namespace } }: HAResource,
   { state, node }: GuestRecord,
-  { dataTimes, oldestData = 0 }: Data,
+  { data, oldestData = 0 }: Data,
   isOnline: (node: string) => boolean,
 ): Finding | undefined {
-  if (dataTimes === undefined) return undefined;
-  const copies = Object.entries(dataTimes)
-    .filter(([other, time]) => other !== node && time > 0 && isOnline(other))
-    .sort(([, a], [, b]) => b - a);
+  if (data === undefined) return undefined;
+  const others = Object.entries(data).filter(([other]) => other !== node && isOnline(other));
+  const copies = others
+    .flatMap(([other, found]) => ("rank" in found ? [[other, found.time, found.rank] as const] : []))
+    .sort(([, aTime, a], [, bTime, b]) => Number(bTime >= oldestData) - Number(aTime >= oldestData) || b - a);
   const finding = (status: Finding["status"], reason: string, message: string): Finding => {
     return { type: FRESH, status, reason, message };
   };
@@ -73,7 +70,14 @@ export function freshness(
   const [newest] = copies;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
-    return finding("False", "NoCopy", `no other node that may take it now has a copy of its data: ${waits}`);
+    const [leftOut] = others.flatMap(([, found]) =>
+      found.is === "NoCopy" && !found.volume.replicate ? found.volume : [],
+    );
+    const why =
+      leftOut === undefined
+        ? ""
+        : `. Volume "${leftOut.name}" has replicate: false; if it may begin empty, give it ifMissing: CreateEmpty`;
+    return finding("False", "NoCopy", `no other node that may take it now has a copy of its data: ${waits}${why}`);
   }
   const [where, time] = newest;
   if (time >= oldestData)
@@ -94,7 +98,7 @@ export function freshness(
     ? finding(
         "False",
         "ConsentNeeded",
-        `${node} is lost, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
+        `${node} is lost or lacks its data, and ${old}. It waits for ${node}, or for your consent to lose what it wrote since: ${consent}`,
       )
     : finding("False", "TooOld", `${old}: if ${node} is lost, it waits for ${node}, or for your consent`);
 }

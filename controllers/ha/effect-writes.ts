@@ -2,7 +2,7 @@
 import { CLUSTER_NODES, type FenceRecord, HA_RESOURCES, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { bind } from "../guests/index.ts";
+import { bind } from "../binding.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import { type CrmWord, clusterStatusWrite } from "./cluster-status.ts";
 import type { ClusterObjects } from "./objects.ts";

@@ -1,30 +1,27 @@
 /** Details of a failover for people. No decision depends on them. Pure. */
-import { copyTimes, UNKNOWN_TIME } from "../../crds/index.ts";
+import { isInFuture } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
-import type { ClusterObjects } from "./objects.ts";
 import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
 
 /** @param lastMemberAt when a node was last seen as a member, on the clock that never steps */
 export function failoverNotes(
-  { jobs }: Pick<ClusterObjects, "jobs">,
-  guest: string,
-  { failover, node }: GuestRecord,
+  { failover, command: { data } }: GuestRecord,
   now: Pick<Moment, "elapsedMs" | "wallMs">,
   lastMemberAt: (node: string) => Milliseconds | undefined,
 ): FailoverNotes | undefined {
   if (failover === undefined) return undefined;
-  const lastMember = lastMemberAt(failover.from);
-  const own = jobs.filter(({ spec }) => spec.guestName === guest);
-  const synced = copyTimes(own, now.wallMs).get(node);
+  const { from, fencedAt } = failover;
+  const lastMember = lastMemberAt(from);
   const cut = lastMember === undefined ? undefined : wallAt(now, lastMember);
+  const { newest, dataTime } = data ?? {};
+  const isKnown = cut !== undefined && dataTime !== undefined && !isInFuture(dataTime, now.wallMs);
   return {
-    reason: "NodeFenced",
-    ...(cut === undefined ? {} : { cutTime: rfc3339(cut) }),
-    fenceTime: rfc3339(wallAt(now, failover.fencedAt)),
-    ...(cut === undefined || synced === undefined || synced === UNKNOWN_TIME
-      ? {}
-      : { ageOfDataSeconds: Math.max(0, Math.round((cut - synced) / 1000)) }),
+    reason: fencedAt === undefined ? "DataMissing" : "NodeFenced",
+    ...(cut !== undefined && { cutTime: rfc3339(cut) }),
+    ...(fencedAt !== undefined && { fenceTime: rfc3339(wallAt(now, fencedAt)) }),
+    ...(newest === true && { ageOfDataSeconds: 0 }),
+    ...(isKnown && { ageOfDataSeconds: Math.max(0, Math.round((cut - Date.parse(dataTime)) / 1000)) }),
   };
 }

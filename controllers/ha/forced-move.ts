@@ -2,7 +2,7 @@
  * Migrations with `spec.force`: a guest of a dead node goes on from the copy on the target. Consent to old data is no proof that the node is off.
  * A guest under HA is recovered as ever, and the Migration only says where. Any other guest needs the word of a person or of a fence device. Pure.
  */
-import { dataTimesOf, type Guest, type Migration, UNKNOWN_TIME } from "../../crds/index.ts";
+import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } from "../../crds/index.ts";
 import { leaseEpoch } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import {
@@ -61,7 +61,9 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
     return failed("MoveFailed", `"${name}" went to ${source} meanwhile; kubectl quorate why ${name} says more`);
   if (!settled || !view.quorate || state.storeWentBack !== undefined)
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
-  if (named(view.nodes, source)?.member === true)
+  // A member that has lost the disks has refused the start, so the guest does not run there.
+  const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
+  if (named(view.nodes, source)?.member === true && !lacksData)
     return failed(
       "SourceOnline",
       `${source} is a member of the cluster, so no data need be lost; migrate without force`,
@@ -72,18 +74,22 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (age === undefined)
     return failed(
       "NoCopy",
-      `${target} has no copy of all volumes of "${name}"; kubectl get replicationjobs shows where copies are`,
+      `${target} has no copy of all volumes of "${name}"; kubectl quorate why ${name} shows where copies are`,
     );
   return { ...(tooOld(migration, age) ?? withConsent(migration, guest, source, facts)), ageOfDataSeconds: age };
 }
 
 /** In seconds, when the Migration was made: that is the age which the person saw. Undefined: the target lacks data. */
-function ageOfCopy({ metadata, spec }: Migration, guest: Guest, { objects, wallMs }: ForceFacts): number | undefined {
-  const jobs = objects.jobs.filter((job) => job.spec.guestName === spec.guestName);
-  const time = dataTimesOf(guest, objects.cluster, jobs, wallMs)(spec.targetNodeName) ?? 0;
-  if (time === 0) return undefined;
-  if (time === UNKNOWN_TIME) return ANY_AGE_SECONDS;
-  return Math.max(0, Math.ceil((Date.parse(metadata.creationTimestamp ?? "") - time) / 1000));
+function ageOfCopy({ metadata, spec }: Migration, guest: Guest, facts: ForceFacts): number | undefined {
+  const data = dataOn(spec.targetNodeName, guest, facts);
+  if (data === undefined || !("time" in data)) return undefined;
+  if (data.time === UNKNOWN_TIME) return ANY_AGE_SECONDS;
+  return Math.max(0, Math.ceil((Date.parse(metadata.creationTimestamp ?? "") - data.time) / 1000));
+}
+
+function dataOn(node: string, guest: Guest, { objects, wallMs }: ForceFacts): NodeData | undefined {
+  const jobs = objects.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  return dataByNode(guest, [node], { ...objects, jobs, wallMs }).get(node);
 }
 
 function tooOld({ spec }: Migration, age: number): MigrationVerdict | undefined {

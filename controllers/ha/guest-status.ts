@@ -10,8 +10,8 @@ import {
   vmidNotUnique,
 } from "../../crds/index.ts";
 import { patch, type Write } from "../../kube/index.ts";
+import { NOT_PLACED } from "../binding.ts";
 import { conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
-import { NOT_PLACED } from "../guests/index.ts";
 
 export const VMID_UNIQUE = "VmidUnique";
 

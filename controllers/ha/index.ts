@@ -28,6 +28,10 @@ import { aborted, ClusterCaches, type Leadership } from "../runtime/index.ts";
 import { ClusterCrm } from "./cluster-crm.ts";
 import type { ClusterObjects } from "./objects.ts";
 
+export type { ClusterObjects } from "./objects.ts";
+export { onRecord } from "./on-record.ts";
+export { type NodeVerdict, place, type World, worldOf } from "./step/index.ts";
+
 export interface CrmOptions {
   readonly client: KubeApi;
   readonly clock: Clock;
@@ -97,6 +101,7 @@ export class Crm {
       caches.groups,
       caches.rules,
       caches.jobs,
+      caches.inventories,
       caches.migrations,
       caches.configMaps,
     ])
@@ -260,6 +265,7 @@ export class Crm {
       groups: caches.groups.list(namespace),
       rules: caches.rules.list(namespace),
       jobs: caches.jobs.list(namespace),
+      inventories: caches.inventories.list(namespace),
       migrations: caches.migrations.list(namespace),
       leases: caches.leases.list(namespace),
     };
@@ -276,5 +282,4 @@ function saidBy(lease: Lease | undefined): string {
 }
 
 export { ClusterCrm } from "./cluster-crm.ts";
-export type { ClusterObjects } from "./objects.ts";
 export { unattended, unattendedController } from "./unattended.ts";

@@ -168,6 +168,10 @@ export function refusal(
       return `the watchdog of "${target}" cannot be armed, so nothing would start there (${because}); free it, then migrate again`;
     case "must-stay-apart":
       return `"${guest}" must stay apart from "${because}", which is on "${target}" or on its way there: move that first, or disable the HARule; kubectl quorate why ${guest} names it`;
+    case "target-storage":
+      return `"${target}" does not have the storage "${because}", or it has failed there; see kubectl describe clusternode ${target}, then migrate again`;
+    case "data-elsewhere":
+      return `neither "${target}" nor the node of "${guest}" has its newest data, so the move would lose some; ${because === undefined ? "bring their node back, or accept the loss with force" : `migrate it to ${because} first, which has them`}`;
     default:
       return `the move of "${guest}" to "${target}" was refused: ${refusal}`;
   }

@@ -54,13 +54,13 @@ export class Migrations {
     return [...takenBack(objects, state), ...begin];
   }
 
-  /** The view for the step. A guest that is forced to a node has data only there, and their age is no obstacle. */
+  /** The view for the step. It names the node that a guest is forced to. */
   steer(facts: ForceFacts): CrmView {
     let { view } = facts;
     for (const [{ spec }, { recovers }] of this.#forced(facts)) {
       const guest = named(view.guests, spec.guestName);
       if (!recovers || guest === undefined) continue;
-      const steered = { ...guest, dataTimes: { [spec.targetNodeName]: Infinity } };
+      const steered = { ...guest, forcedTo: spec.targetNodeName };
       view = { ...view, guests: { ...view.guests, [spec.guestName]: steered } };
     }
     return view;

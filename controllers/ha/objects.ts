@@ -1,6 +1,7 @@
 import {
   type Cluster,
   type ClusterNode,
+  type DiskInventory,
   type Guest,
   type HAGroup,
   type HAResource,
@@ -20,6 +21,7 @@ export interface ClusterObjects {
   readonly groups: readonly HAGroup[];
   readonly rules: readonly HARule[];
   readonly jobs: readonly ReplicationJob[];
+  readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
   readonly leases: readonly Lease[];
 }

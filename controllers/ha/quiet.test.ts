@@ -133,6 +133,7 @@ class Quiet {
       groups: [],
       rules: [],
       jobs: [],
+      inventories: [],
       migrations: [],
       leases: [...this.leases.values()],
     };

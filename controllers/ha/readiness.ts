@@ -1,6 +1,6 @@
 /** Whether a guest under HA is in the wanted state, by the answers and reports of its agent. */
 
-import type { Guest, GuestState, HAResource } from "../../crds/index.ts";
+import { type Guest, type GuestState, type HAResource, hadDisks } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Finding } from "../conditions.ts";
 import { freshness } from "./data-loss.ts";
@@ -44,9 +44,11 @@ export function sightOf(
   return (name, node) => {
     const heard = !settled || !silent.has(node);
     const lost = !heard && named(view.nodes, node)?.member === false;
-    const data = named(view.guests, name) ?? {};
+    const guest = guests.get(name);
+    // Before its first start there is nothing to copy.
+    const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestSight["fresh"] = (resource, record) => freshness(resource, record, data, mayTake(name));
-    return { guest: guests.get(name), runsOn: nodesThatRun(name, objects.leases), heard, lost, fresh };
+    return { guest, runsOn: nodesThatRun(name, objects.leases), heard, lost, fresh };
   };
 }
 

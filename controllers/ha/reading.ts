@@ -1,4 +1,4 @@
-import { CLUSTER_NODES, CLUSTERS, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, DISK_INVENTORIES, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -27,4 +27,12 @@ export async function readOnRecord(
   if (cluster === undefined)
     throw new QuorateError("ClusterGone", `Cluster "${name}" is deleted; nothing is decided for it`);
   return { cluster, nodes: nodes.items, guests: guests.items, resources: resources.items };
+}
+
+/** The nodes' reports of their disks, from the API server itself. */
+export async function readInventories(
+  { client, namespace }: { readonly client: Pick<KubeApi, "list">; readonly namespace: string },
+  signal: AbortSignal,
+): Promise<Pick<ClusterObjects, "inventories">> {
+  return { inventories: (await client.list(DISK_INVENTORIES, { namespace, signal })).items };
 }

@@ -36,6 +36,7 @@ export function guestRecordOf(
       ...(status.command.targetNodeName === undefined ? {} : { target: status.command.targetNodeName }),
       ...(status.command.timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: status.command.timeoutSeconds }),
       ...(status.command.migrationUid === undefined ? {} : { request: status.command.migrationUid }),
+      ...(status.command.data === undefined ? {} : { data: status.command.data }),
     },
     triedNodes: status.attempts?.triedNodeNames ?? [],
     relocations: status.attempts?.relocations ?? 0,
@@ -140,6 +141,7 @@ export function guestStatus(
       ...(record.command.target === undefined ? {} : { targetNodeName: record.command.target }),
       ...(record.command.stopTimeoutSeconds === undefined ? {} : { timeoutSeconds: record.command.stopTimeoutSeconds }),
       ...(record.command.request === undefined ? {} : { migrationUid: record.command.request }),
+      ...(record.command.data === undefined ? {} : { data: record.command.data }),
     },
     attempts: {
       relocations: record.relocations,
@@ -223,7 +225,10 @@ function lastFailover(
   status: HAResourceStatus | undefined,
 ): Failover | undefined {
   if (record.failover !== undefined && record.state !== "Fence" && record.node !== record.failover.from) {
-    const same = before?.sourceNodeName === record.failover.from && before.fenceTime === notes?.fenceTime;
+    const same =
+      before?.sourceNodeName === record.failover.from &&
+      before.fenceTime === notes?.fenceTime &&
+      (notes?.fenceTime !== undefined || status?.nodeName === record.node);
     if (same && before !== undefined) return withStart(before, record, status, wall);
     return { sourceNodeName: record.failover.from, targetNodeName: record.node, ...(notes ?? {}) };
   }
@@ -248,7 +253,7 @@ function describe(resource: HAResource, record: GuestRecord): string {
     case "Fence":
       return `node ${record.node} is lost; the guest starts elsewhere once that node is proven off: see status.fence of ClusterNode ${record.node}`;
     case "Recovery":
-      return `node ${record.node} is fenced; no other node can take the guest now: kubectl quorate why ${resource.metadata.name} says why not`;
+      return `node ${record.node} is fenced, or lacks its data; no other node can take the guest now: kubectl quorate why ${resource.metadata.name} says why not`;
     case "Migrate":
     case "Relocate":
       return `moving from ${record.node} to ${record.target ?? "?"}`;

@@ -115,7 +115,7 @@ class Restored {
     const resources = [resource as HAResource];
     const input = { nodes, resources, leases, quorumOverride, votes: votesInForce(cluster, nodes) };
     this.observer.look(input, this.now);
-    const objects = { cluster, nodes, leases, groups: [], rules: [], jobs: [], migrations: [] };
+    const objects = { cluster, nodes, leases, groups: [], rules: [], jobs: [], inventories: [], migrations: [] };
     const view = crmView({
       objects: { ...objects, guests: [guest as Guest], resources } as ClusterObjects,
       incarnation: "t",

@@ -18,7 +18,7 @@ function view(
   nodes: readonly unknown[] = [],
   cluster: object = {},
 ) {
-  const objects = { nodes, groups: [], rules: [], jobs: [], migrations: [], leases: [] };
+  const objects = { nodes, groups: [], rules: [], jobs: [], inventories: [], migrations: [], leases: [] };
   return crmView({
     objects: {
       ...objects,

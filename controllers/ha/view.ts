@@ -59,6 +59,8 @@ export interface ViewInput {
   readonly wallMs: number;
   /** HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an answer. */
   readonly spentResults?: ReadonlyMap<string, string>;
+  /** Also resources that HA does not take yet, as for a group that is missing. */
+  readonly withIncomplete?: true;
   /** See CrmView. */
   readonly storeWentBack?: readonly string[];
   readonly strangers?: readonly string[];
@@ -117,6 +119,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(sight?.guestsWait === true ? { guestsWait: true } : {}),
     ...(sight?.fenceTime === undefined ? {} : { fenceTime: sight.fenceTime }),
     ...watchdogProblem(node),
+    ...(!objects.inventories.some(({ metadata }) => metadata.name === name) && { withoutInventory: true }),
     capacity: { cpu: node?.status?.capacity?.cpu ?? 0, memory: node?.status?.capacity?.memoryBytes ?? 0 },
     ...(node?.status?.usage === undefined
       ? {}
@@ -142,15 +145,17 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
  * not end the guard of its guests.
  */
 function guestViews(
-  { objects, spentResults, memberUntil, wallMs }: ViewInput,
+  { objects, spentResults, memberUntil, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
 ): Record<string, GuestView> {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const measured = measuredLoads(objects);
   const jobs = Map.groupBy(objects.jobs, ({ spec }) => spec.guestName);
   const nodes = objects.nodes.map(({ metadata }) => metadata.name);
-  const places = { cluster: objects.cluster, nodes, memberUntil, wallMs };
-  const incomplete = new Set(complaints(objects).map((complaint) => complaint.resource.metadata.name));
+  const places = { cluster: objects.cluster, inventories: objects.inventories, nodes, memberUntil, wallMs };
+  const incomplete = new Set(
+    (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
+  );
   const views: Record<string, GuestView> = {};
   for (const resource of objects.resources) {
     const name = resource.metadata.name;

@@ -11,7 +11,8 @@ import {
   USED_VMIDS_ANNOTATION,
 } from "../../crds/index.ts";
 import { patch } from "../../kube/index.ts";
-import { bind, type GuestAdoption } from "../guests/index.ts";
+import { bind } from "../binding.ts";
+import type { GuestAdoption } from "../guests/index.ts";
 import { inOrder, NOTHING, type Work } from "../runtime/index.ts";
 import type { Takeover } from "./adoption.ts";
 

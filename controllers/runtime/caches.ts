@@ -3,6 +3,7 @@ import {
   CLUSTER_NODES,
   CLUSTERS,
   COROSYNC_CONFIG,
+  DISK_INVENTORIES,
   GUEST_IMAGES,
   GUESTS,
   HA_GROUPS,
@@ -47,6 +48,7 @@ export class ClusterCaches {
   readonly groups;
   readonly rules;
   readonly jobs;
+  readonly inventories;
   readonly migrations;
   readonly replicationPolicies;
   readonly haPolicies;
@@ -69,6 +71,7 @@ export class ClusterCaches {
     this.groups = cache(HA_GROUPS);
     this.rules = cache(HA_RULES);
     this.jobs = cache(REPLICATION_JOBS);
+    this.inventories = cache(DISK_INVENTORIES);
     this.migrations = cache(MIGRATIONS);
     this.replicationPolicies = cache(REPLICATION_POLICIES);
     this.haPolicies = cache(HA_POLICIES);

@@ -2,6 +2,7 @@ import {
   type Cluster,
   type ClusterNode,
   COROSYNC_CONFIG,
+  type DiskInventory,
   type Guest,
   type GuestImage,
   type HAGroup,
@@ -29,6 +30,7 @@ export interface Snapshot {
   readonly groups: readonly HAGroup[];
   readonly rules: readonly HARule[];
   readonly jobs: readonly ReplicationJob[];
+  readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
   readonly replicationPolicies: readonly ReplicationPolicy[];
   readonly haPolicies: readonly HAPolicy[];
@@ -59,6 +61,7 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     groups: caches.groups.list(namespace),
     rules: caches.rules.list(namespace),
     jobs: caches.jobs.list(namespace),
+    inventories: caches.inventories.list(namespace),
     migrations: caches.migrations.list(namespace),
     replicationPolicies: caches.replicationPolicies.list(namespace),
     haPolicies: caches.haPolicies.list(namespace),

@@ -1,6 +1,6 @@
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
-# node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints.
-# Of a GuestImage, it writes its node's entry.
+# node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints,
+# and makes its DiskInventory. Of a GuestImage, it writes its node's entry.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -37,6 +37,7 @@ spec:
     - name: owner
       expression: >-
         variables.kind == 'clusternodes' ? string(oldObject.metadata.name) :
+        variables.kind == 'diskinventories' ? string((oldObject == null ? object : oldObject).metadata.name) :
         variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
         variables.kind == 'consolesessions' ? string(oldObject.spec.nodeName) :
         variables.kind == 'guestimages' ? variables.node :
@@ -80,6 +81,7 @@ spec:
     - expression: >-
         !variables.ours || variables.writesStatus ||
         (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||
+        (variables.kind == 'diskinventories' && request.operation == 'CREATE' && variables.owner == variables.node) ||
         (variables.kind == 'consolesessions' && request.operation == 'DELETE' && variables.owner == variables.node)
       reason: Forbidden
       messageExpression: >-

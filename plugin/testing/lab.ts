@@ -66,6 +66,7 @@ export function labView(
     ...selectable,
     groups: of<HAGroup>("HAGroup").map((group) => resolveGroup(group, selectable)),
     rules: of<HARule>("HARule").map((rule) => resolveRule(rule, selectable)),
+    inventories: of("DiskInventory"),
     jobs: of<ReplicationJob>("ReplicationJob"),
     migrations: [],
     leases: ["n1", "n2", "n3"].map((node) => lease(node, ago)),

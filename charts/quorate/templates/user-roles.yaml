@@ -54,7 +54,7 @@ rules:
     verbs: [get, list, watch, create, delete]
   # Agents make them.
   - apiGroups: [quorate.dev]
-    resources: [recoverypoints]
+    resources: [recoverypoints, diskinventories]
     verbs: [get, list, watch, update, patch, delete, deletecollection]
   # The heartbeats and locks of the nodes, for "kubectl quorate status".
   - apiGroups: [coordination.k8s.io]

@@ -1,4 +1,5 @@
 /** What a decision changes, as plain data. It takes effect only when the draft takes it. So a decision that throws has changed nothing. */
+import type { ChosenData } from "../../../crds/index.ts";
 import type { EventData } from "./event-data.ts";
 import type {
   CrmEffect,
@@ -31,6 +32,8 @@ export interface Change extends Said {
   readonly stopTimeoutSeconds?: number | undefined;
   /** The request that the new command carries out. */
   readonly request?: string | undefined;
+  /** The data that a start command names. Absent: the newest. */
+  readonly data?: ChosenData | "Any" | undefined;
   /**
    * The node that the guest is bound to. A step may decide this several times, when that node turns out to be lost too. The last decision
    * counts.

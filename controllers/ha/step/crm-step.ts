@@ -31,6 +31,7 @@ import type {
   Milliseconds,
   NodeRecord,
 } from "./types.ts";
+import type { World } from "./world.ts";
 
 export const DEFAULT_CRM_PARAMETERS: CrmParameters = {
   policy: QUORATE_POLICY,
@@ -78,6 +79,13 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   else decide(draft);
 
   return resultOf(draft, state, rules.dropped);
+}
+
+/** What a step would begin with, to ask `place` outside of one. */
+export function worldOf(state: CrmState, view: CrmView): World {
+  const draft = new Draft(state, view, rulesOf(view).compiled, DEFAULT_CRM_PARAMETERS, 0);
+  draft.recount();
+  return { ...draft, policy: draft.policy, owner: (id) => draft.owner(id) };
 }
 
 /** Without quorum nobody reports who is away. So the time after which a silent node counts as off begins anew. */

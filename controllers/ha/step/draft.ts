@@ -138,7 +138,7 @@ export class Draft implements World {
     if (to === undefined && fields === undefined && !asksAnew) return;
     const after = recordAfter(old, change, this.now);
     const isCommanded = to !== undefined || asksAnew;
-    const record = isCommanded ? { ...after, command: this.#command(after, change) } : after;
+    const record = isCommanded ? { ...after, command: this.#command(id, after, change) } : after;
     this.loads.count(id, old, -1);
     this.loads.count(id, record, 1);
     this.guests.set(id, record);
@@ -147,7 +147,7 @@ export class Draft implements World {
 
   #adopt(id: string, known: Pick<GuestRecord, "state" | "node">): void {
     const record = { ...known, since: this.now, triedNodes: [], relocations: 0 };
-    const adopted: GuestRecord = { ...record, command: this.#command(record) };
+    const adopted: GuestRecord = { ...record, command: this.#command(id, record) };
     this.left.delete(id);
     this.guests.add(id, adopted);
   }
@@ -171,16 +171,19 @@ export class Draft implements World {
 
   /** The only place that makes uids of commands. */
   #command(
+    id: string,
     { state, target }: Pick<GuestRecord, "state" | "target">,
-    { stopTimeoutSeconds, request }: Pick<Change, "stopTimeoutSeconds" | "request"> = {},
+    { stopTimeoutSeconds, request, data = { newest: true } }: Change = {},
   ): GuestCommand {
     this.#commandCount += 1;
+    const namesData = state === "Started" && data !== "Any" && named(this.view.guests, id)?.data !== undefined;
     return {
       uid: `${this.view.incarnation}.${this.#commandCount}`,
       action: ACTIONS[state] ?? "None",
       ...(target === undefined ? {} : { target }),
       ...(stopTimeoutSeconds === undefined ? {} : { stopTimeoutSeconds }),
       ...(request === undefined ? {} : { request }),
+      ...(namesData && { data }),
     };
   }
 }

@@ -31,6 +31,9 @@ export interface EventData {
   "guest.move.waits": { readonly target: string; readonly elsewhere: string };
   "guest.recover": Node & { readonly target: string };
   "guest.recover.no-target": Node;
+  "guest.data.refused": Node & { readonly message: string };
+  "guest.data.returned": Node;
+  "guest.storage.failed": Node;
   "guest.start-failed": {
     readonly node?: string;
     readonly next: NextAfterFailure;

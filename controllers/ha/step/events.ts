@@ -43,13 +43,28 @@ const EVENTS: {
   "guest.recover": {
     reason: "Recovered",
     level: "notice",
-    message: (s, d) => `guest ${s} of the fenced node ${d.node} is recovered on node ${d.target}`,
+    message: (s, d) => `guest ${s} of node ${d.node} is recovered on node ${d.target}`,
+  },
+  "guest.data.refused": {
+    reason: "WrongData",
+    level: "warning",
+    message: (s, d) => `guest ${s} is placed again, because node ${d.node} lacks its data: ${d.message}`,
+  },
+  "guest.data.returned": {
+    reason: "ReturnedToData",
+    level: "notice",
+    message: (s, d) => `the stopped guest ${s} returns to node ${d.node}, which has its newest data`,
+  },
+  "guest.storage.failed": {
+    reason: "StorageFailed",
+    level: "warning",
+    message: (s, d) => `guest ${s} is stopped to go on from a copy, because its storage on node ${d.node} has failed`,
   },
   "guest.recover.no-target": {
     reason: "NoRecoveryNode",
     level: "err",
     message: (s, d) =>
-      `guest ${s} of the fenced node ${d.node} has no node to recover on; it starts as soon as a node is online that has its data and that its rules allow`,
+      `guest ${s} of node ${d.node} has no node to recover on; it starts as soon as a node is online that has its data and that its rules allow`,
   },
   "guest.start-failed": {
     reason: "StartFailed",

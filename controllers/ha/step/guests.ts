@@ -5,6 +5,8 @@
 import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
+import { dataOn, hasNewest } from "./data.ts";
+import { leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
 import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, waitUntilItLeft } from "./moves.ts";
@@ -32,6 +34,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     onAnswer(startEnded),
     forgetCrashes,
     stayWhileDisarmed,
+    leaveFailedStorage,
     markHome,
     moveWhereItBelongs,
   ],
@@ -42,6 +45,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     whileOnline(obeyRequest),
     startAgain,
     stayWhileDisarmed,
+    whileOnline(returnToData),
     whileOnline(leaveWithoutRunning),
   ],
   Fence: [leaveMaintainedNode], // the guest waits until its node is fenced: see fenceNodes
@@ -106,6 +110,9 @@ function stopUnwanted({ view }: Case): Change | undefined {
 function startEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   const { id, record } = guest;
   const { node, triedNodes: tried } = record;
+  // A command of an earlier release names no data, so its agent cannot refuse them.
+  const lacksData = record.command.data === undefined && !hasNewest(id, node, world);
+  if (outcome === "WrongData" || (outcome === "Failed" && lacksData)) return placeAgain(guest);
   if (outcome === "Failed") return startElsewhere(guest, world);
   if (outcome === "WrongNode") return fail(guest, { what: "start", reason: "wrong-node" });
   if (outcome !== "Ok" || record.crashed) return undefined;
@@ -126,8 +133,11 @@ function stayWhileDisarmed(_: Case, { cluster }: World): Change | undefined {
   return cluster.disarm === undefined ? undefined : WAIT;
 }
 
-function stopEnded(outcome: Outcome, guest: Case): Change | undefined {
+function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefined {
   if (outcome === "Ok") return { to: "Stopped" };
+  // A process that waits for a suspended pool cannot be ended. In Error, the guest would not be recovered when its host is reset.
+  if (outcome === "Failed" && dataOn(guest.id, guest.record.node, world)?.is === "StorageFailed")
+    return { asksAnew: true, stopTimeoutSeconds: 0 };
   if (outcome === "Failed") return fail(guest, { what: "stop", code: 1 });
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }

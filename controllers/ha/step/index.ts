@@ -1,5 +1,5 @@
 export { answerOf, guards, isDone } from "./answers.ts";
-export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf } from "./crm-step.ts";
+export { crmStep, DEFAULT_CRM_PARAMETERS, initialCrmState, rulesOf, worldOf } from "./crm-step.ts";
 export { DROP_REASONS } from "./drop-reasons.ts";
 export { AFTER_FAILURE } from "./event-data.ts";
 export { haEvent } from "./events.ts";
@@ -27,6 +27,7 @@ export {
   type Word,
   words,
 } from "./fence-proof.ts";
+export { type NodeVerdict, place } from "./placement.ts";
 export type { CrmPolicy } from "./policy.ts";
 export { REFUSALS } from "./refusals.ts";
 export { compileRules } from "./rules.ts";
@@ -42,3 +43,4 @@ export {
   TOKEN_COEFFICIENT_MS,
 } from "./timings.ts";
 export type * from "./types.ts";
+export type { World } from "./world.ts";

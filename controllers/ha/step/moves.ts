@@ -2,6 +2,7 @@
 import { named } from "../../../lib/named.ts";
 import { answerOf, isDone } from "./answers.ts";
 import { type Change, type RecordFields, WAIT } from "./change.ts";
+import { dataOn, hasNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail } from "./guest-case.ts";
 import { place } from "./placement.ts";
@@ -81,6 +82,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
       return {
         to,
         bind: target,
+        data: dataAfterMove(guest, target, world),
         record: {
           node: target,
           home: target === home ? undefined : home,
@@ -102,6 +104,15 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
     default:
       return undefined; // not done yet
   }
+}
+
+/** A source without the newest data has sent nothing. Then the guest goes on from the copy that the target was chosen for. */
+function dataAfterMove({ id, record, view }: Case, target: string, world: World): Change["data"] {
+  if (hasNewest(id, record.node, world))
+    return named(world.view.nodes, record.node)?.withoutInventory === true ? "Any" : undefined;
+  const data = dataOn(id, target, world);
+  const isChosen = record.command.request === undefined && data?.is === "Older" && data.time >= (view.oldestData ?? 0);
+  return isChosen ? data.chosen : undefined;
 }
 
 function failedMove(id: string, backoff: GuestRecord["moveBackoff"], world: World): HaEvent[] {
@@ -129,7 +140,7 @@ export function startElsewhere(guest: Case, world: World): Change {
   const { node: target } = place(id, { ...record, triedNodes }, "retry", world);
   if (target === undefined || target === record.node) {
     const again = haEvent("guest.start-failed", id, { next: "retry-here", tried: triedNodes }, "warning");
-    return { events: [failed, again], asksAnew: true, record: tried };
+    return { events: [failed, again], asksAnew: true, data: record.command.data, record: tried };
   }
   const change = move(guest, { target, mode: modeOf(view, world), cause: "placement" }, tried);
   return { ...change, events: [failed, ...(change.events ?? [])] };

@@ -1,6 +1,7 @@
 /** Chooses the node of a guest. Small rules follow each other, and each one decides or leaves fewer candidates. Their order is the policy. */
 import { named } from "../../../lib/named.ts";
-import type { GuestRecord, GuestView } from "./types.ts";
+import { dataOn, hasNewest, rankOn } from "./data.ts";
+import type { GuestRecord } from "./types.ts";
 import { countedNodes } from "./usage.ts";
 import { canGuard, type World } from "./world.ts";
 
@@ -9,51 +10,99 @@ import { canGuard, type World } from "./world.ts";
  *
  * - `stay`: it runs, and moves only where a rule wants it.
  * - `start`: it is about to start, and another node may be better.
- * - `recover`: its node is fenced.
+ * - `recover`: its node is fenced, or lacks its data.
  * - `retry`: it did not start where it is.
  */
 export type Purpose = "stay" | "start" | "recover" | "retry";
 
+/** What keeps a guest from a node. */
+export type Objection =
+  | "NotOnline"
+  | "WatchdogUnavailable"
+  | "NotAllowed"
+  | "CannotStart"
+  | "FailedThere"
+  | "NoStorage"
+  | "StorageFailed"
+  | "NoCopy"
+  | "DataTooOld"
+  | "ForcedElsewhere"
+  | "MustStayApart";
+
+/** `OlderData` and `LessPreferred` are possible too, when no better node is left. */
+export type NodeVerdict = Objection | "OlderData" | "LessPreferred" | "Possible";
+
 export interface Placement {
+  /** Undefined: no node may have it. */
   readonly node: string | undefined;
-  /** The rule that decided, for people. */
-  readonly reason: string;
+  /** For each node of the view. */
+  readonly verdicts: () => ReadonlyMap<string, NodeVerdict>;
 }
 
-/** @returns the node for the guest, or none with the reason when no online node may have it. */
-export function place(id: string, record: GuestRecord, purpose: Purpose, world: World): Placement {
-  const current = record.node;
-  if (purpose === "stay" && isFree(id, record, world) && world.placeable.includes(current))
-    return { node: current, reason: "AllowedHere" };
-  // Once it has been told to start, it is not moved for its data.
-  const seeksData = purpose !== "stay" && !isSent(id, record, purpose, world);
-  const allowed = onlineClasses(id, record, purpose, world);
-  const classes = seeksData ? losingNothing(id, allowed, world) : allowed;
-  let candidates = classes[0]?.nodes ?? [];
-  if (candidates.length === 0) return { node: undefined, reason: "NoAllowedNodeOnline" };
+/** What placement looks at of a guest's record. A new guest has the node "". */
+type Placed = Pick<GuestRecord, "node" | "home" | "triedNodes" | "crashed">;
 
-  if (purpose === "stay" && !mayFailBack(id, world) && classes.some((entry) => entry.nodes.includes(current))) {
-    return { node: current, reason: "FailbackOff" };
-  }
-  const untried = (nodes: readonly string[]): readonly string[] =>
-    purpose === "retry" ? nodes.filter((node) => !record.triedNodes.includes(node)) : nodes;
-  if (untried(candidates).length === 0) return { node: current, reason: "AllNodesTried" };
+/** The one choice of a node: for new guests, for the CRM, and for the plugin's explanations. */
+export function place(id: string, record: Placed, purpose: Purpose, world: World): Placement {
+  const verdictOn = (node: string, { newest, preferred }: Shortlist): NodeVerdict => {
+    const objection = objectionTo(node, id, record, purpose, world);
+    if (objection !== undefined) return objection;
+    if (purpose === "retry" && record.triedNodes.includes(node)) return "FailedThere";
+    if (keepApart(id, [node], world).length === 0) return "MustStayApart";
+    if (!newest.some(({ nodes }) => nodes.includes(node))) return "OlderData";
+    return preferred.includes(node) ? "Possible" : "LessPreferred";
+  };
+  return {
+    node: choose(id, record, purpose, world),
+    verdicts: () => {
+      const list = shortlist(id, record, purpose, world);
+      return new Map(Object.keys(world.view.nodes).map((node) => [node, verdictOn(node, list)]));
+    },
+  };
+}
+
+function choose(id: string, record: Placed, purpose: Purpose, world: World): string | undefined {
+  const { node: current, home, triedNodes } = record;
+  const mayStay = purpose === "stay" && world.placeable.includes(current);
+  // Between the choice of a copy and the start, a move would send nothing, and would choose other data.
+  if (mayStay && (isFree(id, record, world) || !hasNewest(id, current, world))) return current;
+  const { newest, preferred } = shortlist(id, record, purpose, world);
+  const [best] = newest;
+  if (best === undefined) return undefined;
+  if (mayStay && !mayFailBack(id, world) && newest.some(({ nodes }) => nodes.includes(current))) return current;
+  if (purpose === "retry" && best.nodes.every((node) => triedNodes.includes(node))) return current;
+  const candidates = keepTogether(id, preferred, world);
+  if (purpose !== "retry" && home !== undefined && candidates.includes(home)) return home;
+  if (mayStay && candidates.includes(current)) return current;
+  return world.loads.best(id, spreadOut(id, candidates, world));
+}
+
+interface Shortlist {
+  /** The allowed nodes with the newest data that can be had. */
+  readonly newest: readonly PriorityClass[];
+  /** The most preferred of those. */
+  readonly preferred: readonly string[];
+}
+
+/** Data come before preferences: a failback reaches the preferred node later, without loss. */
+function shortlist(id: string, record: Placed, purpose: Purpose, world: World): Shortlist {
+  const allowed = onlineClasses(id, record, purpose, world);
+  const open = (nodes: readonly string[]): readonly string[] =>
+    keepApart(id, purpose === "retry" ? nodes.filter((node) => !record.triedNodes.includes(node)) : nodes, world);
+  const least = isSent(id, record, purpose, world)
+    ? []
+    : open(allowed.flatMap(({ nodes }) => nodes)).map((node) => rankOn(id, node, world));
+  const isNewest = (node: string) => least.every((rank) => rankOn(id, node, world) >= rank);
+  const newest = allowed
+    .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter(isNewest) }))
+    .filter(({ nodes }) => nodes.length > 0);
   // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are allowed.
-  const considered = world.policy.apartBeforePreference ? classes : classes.slice(0, 1);
-  const apart = considered.map(({ nodes }) => keepApart(id, untried(nodes), world)).find((nodes) => nodes.length > 0);
-  if (apart === undefined) return { node: undefined, reason: "MustStayApart" };
-  candidates = apart;
-  candidates = keepTogether(id, candidates, world);
-  if (seeksData) candidates = newestData(id, candidates, world);
-  if (purpose !== "retry" && record.home !== undefined && candidates.includes(record.home)) {
-    return { node: record.home, reason: "HomeAfterMaintenance" };
-  }
-  if (purpose === "stay" && candidates.includes(current)) return { node: current, reason: "AllowedHere" };
-  return { node: world.loads.best(id, spreadOut(id, candidates, world)), reason: "LeastLoaded" };
+  const considered = world.policy.apartBeforePreference ? newest : newest.slice(0, 1);
+  return { newest, preferred: considered.map(({ nodes }) => open(nodes)).find((nodes) => nodes.length > 0) ?? [] };
 }
 
 /** No rule applies to the guest, and it has no home to return to. */
-function isFree(id: string, record: GuestRecord, world: World): boolean {
+function isFree(id: string, record: Placed, world: World): boolean {
   const { preference, together, apart } = world.rules;
   return record.home === undefined && !preference.has(id) && !together.has(id) && !apart.has(id);
 }
@@ -63,59 +112,41 @@ export interface PriorityClass {
   readonly nodes: readonly string[];
 }
 
-/** The placeable nodes a guest may use, by priority, the best class first. Empty classes are left out. */
-export function onlineClasses(id: string, record: GuestRecord, purpose: Purpose, world: World): PriorityClass[] {
-  const times = dataTimes(id, world);
-  const least = isSent(id, record, purpose, world) ? 0 : (named(world.view.guests, id)?.oldestData ?? 1);
-  const hasDisks = (node: string) => times === undefined || (named(times, node) ?? -1) >= least;
-  // A node whose watchdog cannot be armed, or that lost a storage, keeps the guests that run there, and gets no others.
-  const keeps = (node: string) => purpose === "stay" && node === record.node;
-  // A failback does not undo the move after a crash.
-  const crashedOn = record.crashed && (purpose === "stay" || purpose === "start") ? record.triedNodes : [];
-  const unfit = named(world.view.guests, id)?.unfitNodes ?? [];
-  // Its own node has its newest data, and what it lacks may come a moment after a boot. Only a failed start takes the guest from there.
-  const fits = (node: string) => node === record.node || !(unfit.includes(node) || crashedOn.includes(node));
-  const placeable = world.placeable.filter(
-    (node) => keeps(node) || (canGuard(world, node) && hasDisks(node) && fits(node)),
-  );
+/** The nodes without an objection, by priority, the best class first. Empty classes are left out. */
+export function onlineClasses(id: string, record: Placed, purpose: Purpose, world: World): PriorityClass[] {
+  const allowed = world.placeable.filter((node) => objectionTo(node, id, record, purpose, world) === undefined);
+  const priorities = world.rules.preference.get(id)?.nodes ?? {};
+  return [...Map.groupBy(allowed, (node) => named(priorities, node) ?? -1)]
+    .map(([priority, nodes]) => ({ priority, nodes }))
+    .sort((a, b) => b.priority - a.priority);
+}
+
+/** All objections but those that depend on other guests. */
+function objectionTo(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
+  if (!world.placeable.includes(node)) return "NotOnline";
   const preference = world.rules.preference.get(id);
-  if (!preference) return placeable.length === 0 ? [] : [{ priority: 0, nodes: placeable }];
-  const classes = new Map<number, string[]>();
-  for (const node of placeable) {
-    const priority = named(preference.nodes, node) ?? (preference.strict ? undefined : -1);
-    if (priority === undefined) continue;
-    const nodes = classes.get(priority);
-    if (nodes) nodes.push(node);
-    else classes.set(priority, [node]);
-  }
-  return [...classes].map(([priority, nodes]) => ({ priority, nodes })).sort((a, b) => b.priority - a.priority);
+  if (preference?.strict === true && named(preference.nodes, node) === undefined) return "NotAllowed";
+  // A node whose watchdog cannot be armed, or that lost a storage, keeps the guests that run there, and gets no others.
+  if (purpose === "stay" && node === record.node) return undefined;
+  if (!canGuard(world, node)) return "WatchdogUnavailable";
+  const { unfitNodes, oldestData = 0, forcedTo } = named(world.view.guests, id) ?? {};
+  // What its own node lacks may come a moment after a boot. Only a failed start takes the guest from there.
+  if (node !== record.node && unfitNodes?.includes(node) === true) return "CannotStart";
+  // A failback does not undo the move after a crash.
+  const avoidsCrashes = record.crashed === true && (purpose === "stay" || purpose === "start");
+  if (node !== record.node && avoidsCrashes && record.triedNodes.includes(node)) return "FailedThere";
+  if (purpose === "recover" && forcedTo !== undefined && node !== forcedTo) return "ForcedElsewhere";
+  const data = dataOn(id, node, world);
+  if (data === undefined || data.is === "Newest") return undefined;
+  if (data.is === "NoStorage" || data.is === "StorageFailed") return data.is;
+  if (isSent(id, record, purpose, world)) return undefined;
+  if (data.is !== "Older") return data.is;
+  return data.time >= oldestData || node === forcedTo ? undefined : "DataTooOld";
 }
 
-function dataTimes(id: string, world: World): GuestView["dataTimes"] {
-  return named(world.view.guests, id)?.dataTimes;
-}
-
-/** The node that the guest leaves has its newest data, and sends it to wherever the guest goes. A fenced one can't. */
-function isSent(id: string, { node }: GuestRecord, purpose: Purpose, world: World): boolean {
-  const times = dataTimes(id, world);
-  return times === undefined || (purpose !== "recover" && named(times, node) === Infinity);
-}
-
-/** A lost node may be back in time. A preference for others is no reason to lose what the guest wrote there. */
-function losingNothing(id: string, classes: readonly PriorityClass[], world: World): readonly PriorityClass[] {
-  const times = dataTimes(id, world);
-  if (times === undefined) return classes;
-  const whole = classes
-    .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter((node) => named(times, node) === Infinity) }))
-    .filter(({ nodes }) => nodes.length > 0);
-  return whole.length > 0 ? whole : classes;
-}
-
-/** Keeps the nodes with the newest copy. */
-function newestData(id: string, candidates: readonly string[], world: World): readonly string[] {
-  const times = dataTimes(id, world) ?? {};
-  const newest = Math.max(...candidates.map((node) => named(times, node) ?? 0));
-  return candidates.filter((node) => (named(times, node) ?? 0) === newest);
+/** The node that the guest leaves has its newest data, and sends them to wherever the guest goes. A fenced one can't. */
+function isSent(id: string, { node }: Placed, purpose: Purpose, world: World): boolean {
+  return purpose !== "recover" && hasNewest(id, node, world);
 }
 
 /** Leaves out nodes with a guest that it must be apart from. A moving guest counts on both of its nodes. */

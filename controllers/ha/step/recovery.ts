@@ -1,12 +1,13 @@
-/** Recovery: chooses the new node of a guest whose node is fenced. */
+/** Recovery: chooses the new node of a guest whose node is fenced, or lacks its data. */
 import { named } from "../../../lib/named.ts";
-import type { Change } from "./change.ts";
+import { type Change, WAIT } from "./change.ts";
+import { chosenOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { move } from "./moves.ts";
 import { place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
-import type { World } from "./world.ts";
+import { isOnline, type World } from "./world.ts";
 
 /** Applies only with a policy that lets a guest leave a node in maintenance before that node is fenced. */
 export function leaveMaintainedNode(guest: Case, world: World): Change | undefined {
@@ -33,6 +34,9 @@ const STALE_LOCKS = new Set([
   "suspended",
 ]);
 
+/** After a refused start, all nodes report their disks. Their reports are awaited this long. */
+const REPORT_GRACE = 3_000;
+
 /**
  * Gives the guest to the node where it goes on. Tried again in each step until there is one. The first of these that is known counts:
  *
@@ -41,7 +45,7 @@ const STALE_LOCKS = new Set([
  *    if that node is gone by now, and counts as unguarded until the agent there answers for it.
  * 3. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery, and nothing is
  *    proven of that node.
- * 4. The best place.
+ * 4. The best place. If it lacks the newest data and another node can send them, the guest goes by way of that node.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
@@ -49,8 +53,15 @@ export function recover(guest: Case, world: World): Change | undefined {
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
   const arrived = isKnown(record.target, world) ? record.target : undefined;
-  const node = running ?? arrived ?? boundElsewhere(guest, world) ?? place(id, record, "recover", world).node;
+  const isRefused = view.data !== undefined && isOnline(world, record.node);
+  if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
+  const known = running ?? arrived ?? boundElsewhere(guest, world);
+  const best = place(id, record, "recover", world).node;
+  const detour = known === undefined ? byWayOfHolder(guest, best, world) : undefined;
+  if (detour !== undefined) return detour;
+  const node = known ?? best;
   if (node === undefined) return withoutNode(guest, world);
+  const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
 
   const { events, effects } = staleLock(guest);
   const staysDown = view.requested === "Disabled" && arrived === undefined;
@@ -60,13 +71,25 @@ export function recover(guest: Case, world: World): Change | undefined {
     effects,
     to,
     bind: node,
+    data: node === best ? chosenOn(id, node, world) : undefined,
     record: {
       node,
       guarded: running === undefined && arrived === undefined,
-      failover: { from: record.node, fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now },
+      failover: { from: record.node, ...fencedAt },
     },
     shown: to === "Stopped" ? {} : { node },
   };
+}
+
+/** The node with the newest data may not run the guest, as in maintenance. But it can send them. */
+function byWayOfHolder({ id, record, view }: Case, best: string | undefined, world: World): Change | undefined {
+  if (best !== undefined && hasNewest(id, best, world)) return undefined;
+  const node = holderOfNewest(id, world);
+  if (node === undefined) return undefined;
+  const target = view.forcedTo ?? place(id, { ...record, node }, "start", world).node;
+  if (target === undefined || target === node) return undefined;
+  const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
+  return { ...change, bind: node, record: { node, target, guarded: true } };
 }
 
 function withoutNode({ id, record, view }: Case, world: World): Change {

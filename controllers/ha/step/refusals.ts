@@ -4,6 +4,8 @@ export const REFUSALS = {
   "target-not-online": "TargetNotOnline",
   "watchdog-unavailable": "WatchdogUnavailable",
   "must-stay-apart": "MustStayApart",
+  "target-storage": "TargetCannotStart",
+  "data-elsewhere": "NewestDataElsewhere",
   "already-there": "AlreadyThere",
   "already-stopped": "AlreadyStopped",
 } as const satisfies Record<string, string>;

@@ -1,6 +1,7 @@
 /** Requests of operators. Each is checked when it arrives, then queued at the guest, and carried out when the guest's state allows it. */
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
+import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { move, movesLive } from "./moves.ts";
@@ -73,6 +74,11 @@ function obstacleTo({ guest, target }: MoveRequest, world: World): Obstacle | un
   if (!isOnline(world, target)) return { reason: "target-not-online" };
   if (!canGuard(world, target))
     return { reason: "watchdog-unavailable", because: named(world.view.nodes, target)?.watchdogProblem };
+  const data = dataOn(guest, target, world);
+  if (data?.is === "NoStorage" || data?.is === "StorageFailed")
+    return { reason: "target-storage", because: data.volume.storageName };
+  if (![world.guests.get(guest)?.node ?? "", target].some((node) => hasNewest(guest, node, world)))
+    return { reason: "data-elsewhere", because: holderOfNewest(guest, world) };
   const moved = new Set([guest, ...(world.rules.together.get(guest) ?? [])]);
   const because = [...moved]
     .flatMap((id) => world.rules.apart.get(id) ?? [])

@@ -5,6 +5,7 @@
  * A guest here is one under HA. It has the name of its HAResource. A node has the name of its ClusterNode. All times are milliseconds of one
  * monotonic clock of the caller; nothing here ever reads a wall clock.
  */
+import type { ChosenData, NodeData } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { EventData, EventKind } from "./event-data.ts";
 import type { CrmPolicy } from "./policy.ts";
@@ -30,10 +31,12 @@ export interface GuestCommand {
   readonly stopTimeoutSeconds?: number;
   /** The id of the request that it carries out. Absent: HA decided it itself. */
   readonly request?: string;
+  /** Of a start. Absent: the agent takes what it has. */
+  readonly data?: ChosenData;
 }
 
-/** `AlreadyRunning`: the guest was to start on another node, but it runs here. So it stays. */
-export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning";
+/** `AlreadyRunning`: the guest was to start on another node, but it runs here. So it stays. `WrongData`: the node lacks the chosen data. */
+export type Outcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
 
 /** What an agent wrote about the command with this uid. `answerOf` says whether it counts. */
 export interface CommandResult {
@@ -106,8 +109,8 @@ export interface GuestRecord {
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
   /** Volatile: how many moves in a row ended in a failed start. Before this time it is not moved for the balance. */
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
-  /** Filled when the guest is recovered, for HAResource.status.lastFailover. */
-  readonly failover?: { readonly from: string; readonly fencedAt: Milliseconds };
+  /** Filled when the guest is recovered, for HAResource.status.lastFailover. Without `fencedAt`, its node lives and has lost its data. */
+  readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
 }
 
 /** The CRM's record of a node. `state` survives in ClusterNode.status.state; the clocks start again with the CRM. */
@@ -203,6 +206,8 @@ export interface NodeView {
   readonly hardwareFencing: boolean;
   /** After a fence its guests wait, until it is back or a person decides. Absent: they are recovered. */
   readonly guestsWait?: boolean;
+  /** Its agent writes no DiskInventory, so its snapshots record no lineage. */
+  readonly withoutInventory?: boolean;
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
   /** M of this node: after it has been away for this long, nothing runs on it any more. Absent: not known. */
@@ -241,13 +246,12 @@ export interface GuestView {
   readonly canMoveLive: boolean;
   /** Time-out of an ordinary stop. */
   readonly stopTimeoutSeconds?: number;
-  /**
-   * Time of its data on each node, only to be compared. `Infinity`: the newest there is. 0: a disk is not there, and has to be sent first. A node that
-   * is missing lacks a storage that the guest needs. Absent: it can start anywhere.
-   */
-  readonly dataTimes?: Readonly<Record<string, number>>;
+  /** What it would start from on each node. Absent: it has no local disks. */
+  readonly data?: Readonly<Record<string, NodeData>>;
   /** It is not recovered from data of before this time. Absent: any will do. */
   readonly oldestData?: number;
+  /** A person wants it recovered on this node, and has accepted the age of the data there. */
+  readonly forcedTo?: string;
   /** `backup`, `snapshot-delete` … Recovery removes locks that a dead node can no longer release. */
   readonly lock?: string;
   /** Defined size, for the static scheduler. cpu 0: all of the node's. */

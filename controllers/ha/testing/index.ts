@@ -10,6 +10,7 @@ import {
   CLUSTER_NODES,
   CLUSTERS,
   type Condition,
+  DISK_INVENTORIES,
   GUESTS,
   HA_GROUPS,
   HA_RESOURCES,
@@ -337,24 +338,37 @@ export class CrmWorld {
   async refresh(): Promise<void> {
     const list = async <T extends KubeObject>(type: ResourceType<T>) =>
       (await this.client.list(type, { namespace: this.namespace })).items;
-    const [clusters, nodes, guests, resources, groups, rules, jobs, migrations, stored] = await Promise.all([
-      list(CLUSTERS),
-      list(CLUSTER_NODES),
-      list(GUESTS),
-      list(HA_RESOURCES),
-      list(HA_GROUPS),
-      list(HA_RULES),
-      list(REPLICATION_JOBS),
-      list(MIGRATIONS),
-      list(LEASES),
-    ]);
+    const [clusters, nodes, guests, resources, groups, rules, jobs, migrations, stored, inventories] =
+      await Promise.all([
+        list(CLUSTERS),
+        list(CLUSTER_NODES),
+        list(GUESTS),
+        list(HA_RESOURCES),
+        list(HA_GROUPS),
+        list(HA_RULES),
+        list(REPLICATION_JOBS),
+        list(MIGRATIONS),
+        list(LEASES),
+        list(DISK_INVENTORIES),
+      ]);
     const { staleLease } = this;
     const leases = stored.map((each) => (each.metadata.name === staleLease?.metadata.name ? staleLease : each));
     const cluster = clusters[0];
     this.#objects =
       cluster === undefined
         ? undefined
-        : { cluster, nodes, guests: this.staleGuests ?? guests, resources, groups, rules, jobs, migrations, leases };
+        : {
+            cluster,
+            nodes,
+            guests: this.staleGuests ?? guests,
+            resources,
+            groups,
+            rules,
+            jobs,
+            inventories,
+            migrations,
+            leases,
+          };
   }
 
   /** Events of an object as a person reads them, in the order in which they were recorded: `reason: note`. */

@@ -143,7 +143,7 @@ export class MemoryLab {
     const list = async <T extends KubeObject>(type: ResourceType<T>) =>
       (await this.api.list(type, { namespace })).items;
     const [cluster] = await list(CLUSTERS);
-    const none = { groups: [], rules: [], jobs: [], migrations: [] };
+    const none = { groups: [], rules: [], jobs: [], inventories: [], migrations: [] };
     if (cluster === undefined) return;
     this.#objects = {
       ...none,

@@ -16,12 +16,15 @@ rules:
     resources: [clusters, clusternodes, guests, guestimages, haresources, migrations, replicationjobs]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
-    resources: [clusternodes/status, guests/status, guestimages/status, haresources/status, replicationjobs/status, recoverypoints/status]
+    resources: [clusternodes/status, guests/status, guestimages/status, haresources/status, replicationjobs/status, recoverypoints/status, diskinventories/status]
     verbs: [patch]
   # One for each branch that is kept on its host.
   - apiGroups: [quorate.dev]
     resources: [recoverypoints]
     verbs: [get, list, watch, create, delete]
+  - apiGroups: [quorate.dev]
+    resources: [diskinventories]
+    verbs: [get, create]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -13,7 +13,7 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "controllers") | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
+    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations, diskinventories]
     verbs: [get, list, watch]
   # Finalizers, and annotations such as the vmids that were ever used.
   - apiGroups: [quorate.dev]

@@ -1,5 +1,5 @@
-import { GUESTS, type Guest, type GuestStatus } from "../../crds/index.ts";
-import { patch, type Write } from "../../kube/index.ts";
+import { GUESTS, type Guest, type GuestStatus } from "../crds/index.ts";
+import { patch, type Write } from "../kube/index.ts";
 
 /** The values that controllers give to a guest. */
 export type Given = Pick<GuestStatus, "nodeName" | "vmid" | "adoptedFrom" | "migrationUid">;
@@ -14,3 +14,17 @@ export function bind(guest: Guest, given: Given, manager: string): Write {
   const { uid, resourceVersion } = guest.metadata;
   return patch(GUESTS, guest.metadata, { metadata: { uid, resourceVersion }, status: given }, manager, "status");
 }
+
+const REASONS = [
+  "HostsAsked",
+  "PlaceUnclear",
+  "NotAdopted",
+  "InitialNodeNotPossible",
+  "NoNodeFits",
+  "VmidTaken",
+  "NoVmidLeft",
+] as const;
+export type NotPlaced = (typeof REASONS)[number];
+
+/** The reasons of the condition Ready of a guest without a node. */
+export const NOT_PLACED: ReadonlySet<string> = new Set(REASONS);

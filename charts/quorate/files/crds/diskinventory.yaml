@@ -1,0 +1,134 @@
+# Made from crds/ by charts/quorate/generate.ts; edit it there.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: diskinventories.quorate.dev
+spec:
+  group: quorate.dev
+  scope: Namespaced
+  names:
+    kind: DiskInventory
+    listKind: DiskInventoryList
+    plural: diskinventories
+    singular: diskinventory
+    shortNames: [qdisks]
+    categories: [quorate]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Summary
+          type: string
+          jsonPath: .status.summary
+          description: What the node holds.
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          title: DiskInventory
+          type: object
+          description: >-
+            The disks and copies that one node holds, as its agent reads them from its storages. It has the name of its ClusterNode. The agent
+            creates it, and recreates it if it is deleted. Placement and recovery choose by these reports.
+          required: [spec]
+          properties:
+            apiVersion:
+              type: string
+              description: Version of this schema, quorate.dev/v1alpha1.
+            kind:
+              type: string
+              description: Always DiskInventory.
+            metadata:
+              type: object
+            spec:
+              title: DiskInventorySpec
+              type: object
+              description: Has no settings.
+            status:
+              title: DiskInventoryStatus
+              type: object
+              description: >-
+                What the node holds. Written by its agent: at once when a disk changes its role or a node is lost, and at most once a minute for
+                copies that only advance.
+              properties:
+                summary:
+                  type: string
+                  maxLength: 256
+                  description: The number of disks, copies and branches.
+                storages:
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: atomic
+                  description: The local storages that the Cluster gives this node.
+                  items:
+                    title: StorageReport
+                    type: object
+                    required: [name, state]
+                    description: One storage.
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 40
+                        description: Its name in the Cluster.
+                      state:
+                        title: StorageState
+                        type: string
+                        enum: [Available, Missing, Suspended, Full]
+                        description: Guests use only a storage that is Available. Another state is reported when it has lasted for a minute.
+                disks:
+                  type: array
+                  maxItems: 4096
+                  x-kubernetes-list-type: atomic
+                  description: All volumes and branches on these storages, also those of no Guest.
+                  items:
+                    title: DiskReport
+                    type: object
+                    required: [vmid, volume, storageName, role]
+                    description: One volume.
+                    properties:
+                      vmid:
+                        type: integer
+                        format: int32
+                        description: Number of its guest.
+                      volume:
+                        type: string
+                        maxLength: 63
+                        description: Name of the volume.
+                      storageName:
+                        type: string
+                        maxLength: 40
+                        description: The storage that it is on.
+                      uid:
+                        type: string
+                        maxLength: 64
+                        description: Uid of the Guest object that it belongs to. Absent if the volume does not record one.
+                      role:
+                        title: DiskRole
+                        type: string
+                        enum: [Own, Copy, Incomplete, Branch, Missing]
+                        description: >-
+                          Own: the guest runs or ran with it here. Copy: replicated here, and part of a complete set. Incomplete: a copy that no guest can
+                          start from. Branch: data of a RecoveryPoint. Missing: the guest last ran with it here, and it is gone.
+                      run:
+                        type: integer
+                        format: int64
+                        description: The run of the guest (Guest.status.run.number) that wrote these data. Absent if the volume does not record one.
+                      sequence:
+                        type: integer
+                        format: int64
+                        description: Orders the snapshots of one run.
+                      final:
+                        type: boolean
+                        description: It has everything that this run wrote.
+                      snapshotName:
+                        type: string
+                        maxLength: 255
+                        description: The snapshot from which the guest would go on with a copy.
+                      dataTime:
+                        type: string
+                        format: date-time
+                        description: It has everything that the guest wrote until this time.

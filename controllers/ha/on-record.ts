@@ -1,0 +1,54 @@
+/** The input of a step from the objects alone, for those who watch no Leases: the first placement, and the plugin's explanations. Pure. */
+import { type ClusterNode, findCondition, type Guest, type HAResource, NOT_CONFIRMED } from "../../crds/index.ts";
+import { stateOnRecord } from "./beginning.ts";
+import type { ClusterObjects } from "./objects.ts";
+import type { CrmState, CrmView } from "./step/index.ts";
+import { crmView, type NodeSight } from "./view.ts";
+
+/** The view has every guest, also those without a node or an HAResource. */
+export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmState; view: CrmView } {
+  const resources = new Map(stored.resources.map((resource) => [resource.metadata.name, resource]));
+  const objects = {
+    ...stored,
+    nodes: stored.nodes.map(withMaintenance),
+    guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
+    resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? withoutHa(guest)),
+  };
+  const view = crmView({
+    objects,
+    incarnation: "",
+    quorate: true,
+    sameRound: false,
+    sights: new Map(objects.nodes.map((node) => [node.metadata.name, sightOf(node)])),
+    requests: [],
+    memberUntil: (node) => lostAt(node, stored.guests) ?? wallMs,
+    wallMs,
+    withIncomplete: true,
+  });
+  return { state: stateOnRecord(objects, {}, 0), view };
+}
+
+/** The state follows the wish a moment later. */
+function withMaintenance(node: ClusterNode): ClusterNode {
+  const isAsked = node.spec.availability === "Maintenance" && node.status?.state === "Online";
+  return isAsked ? { ...node, status: { ...node.status, state: "Maintenance" } } : node;
+}
+
+function sightOf(node: ClusterNode): NodeSight {
+  const member = node.status?.state === "Online" || node.status?.state === "Maintenance";
+  const agentAlive = member && findCondition(node, "AgentReady")?.status !== "False";
+  return { member, agentAlive, fence: { proven: false, reasons: [] } };
+}
+
+/** The CRM notes at the guests of a node when it lost that node. */
+function lostAt(node: string, guests: readonly Guest[]): number | undefined {
+  const lost = guests.find(
+    (guest) => guest.status?.lastNodeName === node && findCondition(guest, "Ready")?.reason === NOT_CONFIRMED,
+  );
+  return lost && Date.parse(findCondition(lost, "Ready")?.lastTransitionTime ?? "");
+}
+
+function withoutHa({ metadata: { name } }: Guest): HAResource {
+  const spec = { state: "Ignored", maxRestarts: 0, maxRelocations: 0, recoveryPriority: 0 };
+  return { metadata: { name }, spec } as HAResource;
+}

@@ -1,0 +1,150 @@
+/** Guests with local disks: where a guest goes on depends on where its data is. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { GuestRecord, GuestView, NodeView } from "./index.ts";
+import { guest, lost, node, step, view } from "./testing/views.ts";
+
+const [minute, hour] = [1_000_000_060, 1_000_003_600];
+const groups = { g: { nodes: { n2: 2, n3: 1 }, restricted: false, failback: true } };
+
+const volume = { name: "root", storageName: "tank" };
+const dataAt = (time) => {
+  if (time === 0) return { is: "NoCopy", volume };
+  if (time === Infinity) return { is: "Newest", rank: time, time, chosen: { newest: true } };
+  return typeof time === "string"
+    ? { is: time, volume }
+    : { is: "Older", rank: time, time, chosen: { sequence: time } };
+};
+
+function after(
+  { dataTimes, ...change }: Partial<GuestView> & { dataTimes? },
+  { nodes, record, requests = [] }: { nodes?: Record<string, NodeView>; record?: Partial<GuestRecord>; requests? } = {},
+) {
+  const data =
+    dataTimes && Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, dataAt(dataTimes[name] ?? "NoStorage")]));
+  const given = view({
+    nodes: { n1: lost, n2: node(), n3: node(), ...nodes },
+    groups,
+    requests,
+    guests: { web: guest("n1", { ...change, data }) },
+  });
+  const { state, events, refused } = step({ web: "n1" }, given, record);
+  return { ...state.guests.web, refused, events: events.map(({ kind }) => kind) };
+}
+
+describe("a guest whose node is lost", () => {
+  it("goes on from the newest copy, whatever the load is", () => {
+    assert.equal(after({ dataTimes: { n1: Infinity, n2: minute, n3: hour } }).node, "n3");
+    assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: minute } }).node, "n2");
+  });
+
+  it("takes the newest copy before a preferred node, and its command names that copy", () => {
+    const { node, state, command } = after({ dataTimes: { n1: Infinity, n2: minute, n3: hour }, group: "g" });
+    assert.deepEqual([node, state, command.data], ["n3", "Started", { sequence: hour }]);
+    assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: hour }, group: "g" }).node, "n2");
+  });
+
+  it("goes where a person forces it, whatever the age is there", () => {
+    const dataTimes = { n1: Infinity, n2: minute, n3: hour };
+    assert.equal(after({ dataTimes, oldestData: hour, forcedTo: "n2" }).node, "n2");
+  });
+
+  it("waits where no node has its data, and does not end in Error", () => {
+    const waits = after({ dataTimes: { n1: Infinity, n2: 0 } });
+    assert.deepEqual([waits.state, waits.node], ["Recovery", "n1"]);
+    assert.ok(waits.events.includes("guest.recover.no-target"));
+  });
+
+  it("waits where all copies are older than is allowed", () => {
+    const dataTimes = { n1: Infinity, n2: minute, n3: hour };
+    assert.equal(
+      after({ dataTimes, oldestData: hour, group: "g" }).node,
+      "n3",
+      "the preferred node has only an older one",
+    );
+    assert.equal(after({ dataTimes, oldestData: hour + 1 }).state, "Recovery");
+  });
+
+  it("goes on on its own node when that is back before it has another one, whatever is preferred", () => {
+    const record = { state: "Recovery", since: -60_000 } as const;
+    const back = { nodes: { n1: node() }, record };
+    assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: hour }, group: "g" }, back).node, "n1");
+  });
+});
+
+describe("a guest whose node is online", () => {
+  const online = { nodes: { n1: node() } };
+
+  it("moves to a preferred node without a copy, for its own node sends the data", () => {
+    assert.equal(after({ dataTimes: { n1: Infinity, n2: 0, n3: 0 }, group: "g" }, online).target, "n2");
+  });
+
+  it("does not move to a node that lacks its storage", () => {
+    assert.equal(after({ dataTimes: { n1: Infinity, n3: 0 }, group: "g" }, online).target, "n3");
+  });
+
+  it("stays where it has been told to start, though another node is back with newer data", () => {
+    const { state, target } = after({ dataTimes: { n1: minute, n2: Infinity, n3: 0 } }, online);
+    assert.deepEqual([state, target], ["Started", undefined]);
+  });
+
+  it("is tried next where a copy is, when it did not start", () => {
+    const result = { uid: "0.1", outcome: "Failed", nodeName: "n1" } as const;
+    const record = { command: { uid: "0.1", action: "Start", data: { sequence: minute } } };
+    const dataTimes = { n1: minute, n2: 0, n3: minute };
+    assert.equal(after({ dataTimes, result, running: false }, { ...online, record }).target, "n3");
+  });
+
+  it("is placed again when its agent refuses the data, after the nodes have reported", () => {
+    const result = { uid: "0.1", outcome: "WrongData", nodeName: "n1" };
+    const dataTimes = { n1: minute, n2: hour, n3: Infinity };
+    assert.equal(after({ dataTimes, result, running: false }, online).state, "Recovery");
+    const { node, command } = after({ dataTimes }, { ...online, record: { state: "Recovery", since: -60_000 } });
+    assert.deepEqual([node, command.data], ["n3", { newest: true }]);
+  });
+
+  it("gets its newest data from a node in maintenance", () => {
+    const nodes = { n1: node(), n3: node({ maintenance: true, agentMode: "Maintenance" }) };
+    const record = { state: "Recovery", since: -60_000 };
+    const moves = after({ dataTimes: { n1: minute, n2: hour, n3: Infinity }, group: "g" }, { nodes, record });
+    assert.deepEqual([moves.state, moves.node, moves.target], ["Relocate", "n3", "n2"]);
+  });
+
+  it("leaves a failed storage only if another node can go on with it", () => {
+    assert.equal(after({ dataTimes: { n1: "StorageFailed", n2: hour } }, online).state, "RequestStop");
+    assert.equal(
+      after({ dataTimes: { n1: "StorageFailed", n2: hour }, oldestData: hour + 1 }, online).state,
+      "Started",
+    );
+  });
+
+  it("is not moved by a request between two nodes that lack its newest data", () => {
+    const requests = [{ id: "m", op: "move", guest: "web", target: "n2", mode: "restart" }];
+    const { refused } = after({ dataTimes: { n1: hour, n2: minute, n3: Infinity } }, { ...online, requests });
+    assert.deepEqual(refused, [{ id: "m", refusal: "data-elsewhere", because: "n3" }]);
+  });
+
+  it("returns to its newest data while it is stopped", () => {
+    const stopped = { dataTimes: { n1: hour, n2: minute, n3: Infinity }, requested: "Stopped", running: false };
+    assert.equal(after(stopped, { ...online, record: { state: "Stopped", since: -60_000 } }).node, "n3");
+  });
+});
+
+describe("a node that cannot start a guest", () => {
+  const online = { nodes: { n1: node() } };
+
+  it("does not get it in a recovery", () => {
+    assert.equal(after({ group: "g", unfitNodes: ["n2"] }).node, "n3");
+    assert.equal(after({ unfitNodes: ["n2", "n3"] }).state, "Recovery");
+  });
+
+  it("does not get it by a failback, and keeps it if it has it", () => {
+    assert.equal(after({ group: "g", unfitNodes: ["n2"] }, online).target, "n3");
+    assert.equal(after({ group: "g", unfitNodes: ["n1", "n2", "n3"] }, online).state, "Started");
+  });
+
+  it("is also one where it has just crashed", () => {
+    const record = { crashed: true, triedNodes: ["n2", "n3"] } as const;
+    assert.equal(after({ group: "g" }, { ...online, record }).state, "Started");
+  });
+});

@@ -1,0 +1,34 @@
+/** What the step knows of a guest's data on a node. */
+import type { ChosenData, NodeData } from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
+import { isOnline, type World } from "./world.ts";
+
+/** Undefined: the guest has no local disks. */
+export function dataOn(id: string, node: string, world: World): NodeData | undefined {
+  return named(named(world.view.guests, id)?.data ?? {}, node);
+}
+
+/** A start there loses nothing. */
+export function hasNewest(id: string, node: string, world: World): boolean {
+  return rankOn(id, node, world) === Infinity;
+}
+
+/** The higher, the newer. */
+export function rankOn(id: string, node: string, world: World): number {
+  if (named(world.view.guests, id)?.data === undefined) return Infinity;
+  const data = dataOn(id, node, world);
+  return data !== undefined && "rank" in data ? data.rank : -1;
+}
+
+/** How a command names the data on a node that placement has chosen. */
+export function chosenOn(id: string, node: string, world: World): ChosenData | undefined {
+  const data = dataOn(id, node, world);
+  return data?.is === "Older" ? data.chosen : undefined;
+}
+
+/** A node that has the newest data of a guest with local disks, and an agent that can send them. It may be in maintenance. */
+export function holderOfNewest(id: string, world: World): string | undefined {
+  return Object.keys(named(world.view.guests, id)?.data ?? {})
+    .sort()
+    .find((node) => hasNewest(id, node, world) && isOnline(world, node) && named(world.view.nodes, node)?.agentAlive);
+}

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { dataByNode, isChosenData, UNKNOWN_TIME } from "./newest-data.ts";
+
+const time = (minute) => `2026-11-21T00:0${minute}:00Z`;
+const storages = [
+  { name: "tank", type: "ZFS" },
+  { name: "few", type: "ZFS", nodeNames: ["n1", "n2"] },
+  { name: "nas", type: "Directory", shared: true },
+];
+const copy = (run, sequence, minute, more = {}) => {
+  const disk = { vmid: 100, uid: "u", volume: "tank", storageName: "tank", role: "Copy" };
+  return { ...disk, run, sequence, snapshotName: `s${run}.${sequence}`, dataTime: time(minute), ...more };
+};
+
+/** On n1, n2 and n3, for a guest with one volume on each of the storages `on`. Its third run was on n1. */
+function find({ on = ["tank"], volume = {}, status = {}, jobs = [], ...reports }) {
+  const volumes = on.map((name) => ({ name, storageName: name, replicate: true, ...volume }));
+  const ran = { lastNodeName: "n1", startTime: time(0), run: { number: 3, startTime: time(0) } };
+  const guest = { metadata: { uid: "u" }, spec: { volumes }, status: { vmid: 100, volumes, ...ran, ...status } };
+  const inventories = Object.entries(reports).map(([name, report]) => ({
+    metadata: { name },
+    status: Array.isArray(report) ? { disks: report } : report,
+  }));
+  const sources = { cluster: { spec: { storages } }, inventories, jobs, wallMs: Date.parse(time(5)) };
+  return [...dataByNode(guest, ["n1", "n2", "n3"], sources).values()];
+}
+const kinds = (given) => find(given).map(({ is }) => is);
+
+describe("the data with which a guest would start on a node", () => {
+  it("are the newest where it ran last, and older in a copy", () => {
+    assert.deepEqual(kinds({ n2: [copy(3, 1, 2)] }), ["Newest", "Older", "NoCopy"]);
+  });
+
+  it("are the newest everywhere on a shared storage, without disks so far, or if they may begin empty", () => {
+    for (const given of [{ on: ["nas"] }, { status: { volumes: [] } }, { volume: { ifMissing: "CreateEmpty" } }])
+      assert.deepEqual(kinds(given), ["Newest", "Newest", "Newest"]);
+  });
+
+  it("are the newest in a copy from after its stop, until it starts again", () => {
+    const finals = { n2: [copy(3, 9, 2, { final: true })], n3: [copy(2, 9, 1, { final: true })] };
+    assert.deepEqual(kinds(finals), ["Newest", "Newest", "Older"]);
+    assert.equal(kinds({ ...finals, status: { startTime: time(4) } })[1], "Older", "an earlier release started it");
+  });
+
+  it("are ordered by lineage, whatever the clocks said", () => {
+    const [, n2, n3] = find({ n2: [copy(2, 7, 4)], n3: [copy(3, 1, 1)] });
+    assert.ok(n3.rank > n2.rank);
+    const [, own, last] = find({ n2: [copy(2, 1, 1, { role: "Own", final: true })], n3: [copy(2, 7, 4)] });
+    assert.ok(own.rank > last.rank);
+    assert.equal(find({ n2: [copy(3, 1, 9)] })[1].time, UNKNOWN_TIME);
+  });
+
+  it("are none on a lost or failed storage, also where it ran last", () => {
+    const full = { storages: [{ name: "tank", state: "Full" }], disks: [copy(3, 1, 2)] };
+    assert.deepEqual(kinds({ n1: [copy(3, 1, 2, { role: "Missing" })], n2: full }), [
+      "NoCopy",
+      "StorageFailed",
+      "NoCopy",
+    ]);
+    assert.equal(kinds({ on: ["few"] })[2], "NoStorage");
+  });
+
+  it("are none in disks of another guest, of different moments, or of an unknown run", () => {
+    for (const more of [
+      { uid: "earlier" },
+      { role: "Incomplete" },
+      { role: "Branch" },
+      { role: "Own", run: undefined },
+    ])
+      assert.equal(kinds({ n2: [copy(3, 1, 2, more)] })[1], "NoCopy");
+    const second = { volume: "few", storageName: "few" };
+    assert.equal(kinds({ on: ["tank", "few"], n2: [copy(3, 1, 2), copy(3, 2, 3, second)] })[1], "NoCopy");
+    assert.equal(kinds({ on: ["tank", "few"], n2: [copy(3, 1, 2), copy(3, 1, 2, second)] })[1], "Older");
+  });
+
+  it("are known from the jobs only for a node without an inventory, and then ordered by time", () => {
+    const copies = ["n2", "n3"].map((nodeName) => ({ nodeName, snapshotName: "s", creationTime: time(3) }));
+    const jobs = [{ status: { copies } }];
+    assert.deepEqual(kinds({ jobs, n3: [] }), ["Newest", "Older", "NoCopy"]);
+    assert.equal(kinds({ jobs, volume: { replicate: false } })[1], "NoCopy");
+    const [, n2, n3] = find({ jobs, n3: [copy(3, 1, 1)] });
+    assert.ok(n2.rank > n3.rank);
+  });
+});
+
+it("a start takes the chosen data or newer ones", () => {
+  const [newest, earlier, later] = find({ n2: [copy(3, 1, 2)], n3: [copy(3, 2, 1)] });
+  const takes = ({ chosen }) => [newest, later, earlier, { is: "NoCopy" }].map((data) => isChosenData(data, chosen));
+  assert.deepEqual(takes(newest), [true, false, false, false]);
+  assert.deepEqual(takes(later), [true, true, false, false]);
+  assert.deepEqual(takes(earlier), [true, true, true, false]);
+});
