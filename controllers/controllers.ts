@@ -11,6 +11,7 @@ import { membershipController } from "./membership/index.ts";
 import { policyController, showPolicies } from "./policies/index.ts";
 import { qdeviceController } from "./qdevice/index.ts";
 import { replicationController, showCopies } from "./replication/index.ts";
+import { resilienceController } from "./resilience/index.ts";
 import { aborted, ClusterCaches, type Leadership, runController } from "./runtime/index.ts";
 import { storagesController } from "./storages/index.ts";
 
@@ -42,6 +43,7 @@ export type ControllerName =
   | "policies"
   | "certificates"
   | "storages"
+  | "resilience"
   | "console"
   | "images";
 
@@ -53,6 +55,7 @@ const ALL: readonly ControllerName[] = [
   "policies",
   "certificates",
   "storages",
+  "resilience",
   "console",
   "images",
 ];
@@ -103,6 +106,7 @@ export class Controllers {
       ...(only.includes("guests") ? [runController(guestsController(client), parts)] : []),
       ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
+      ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),
       ...(only.includes("images")
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),

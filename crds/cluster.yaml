@@ -1178,6 +1178,7 @@ spec:
                     TopologySound, TimingsSafe, Adopted (the hosts follow this object; False: it can take them over with your consent, or a problem
                     prevents that), StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier
                     state, and nothing is started, moved or recovered until all nodes have said what runs on them; reasons Comparing, Settled),
+                    ToleratesHostLoss (the guests under HA would all go on after the loss of any one host, with enough memory),
                     StorageInUse (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
                   items:
                     title: Condition

@@ -48,7 +48,7 @@ describe("the data with which a guest would start on a node", () => {
     assert.ok(n3.rank > n2.rank);
     const [, own, last] = find({ n2: [copy(2, 1, 1, { role: "Own", final: true })], n3: [copy(2, 7, 4)] });
     assert.ok(own.rank > last.rank);
-    assert.equal(find({ n2: [copy(3, 1, 9)] })[1].time, UNKNOWN_TIME);
+    assert.equal(find({ n2: [copy(3, 1, 0, { dataTime: "2026-11-22T00:00:00Z" })] })[1].time, UNKNOWN_TIME);
   });
 
   it("are none on a lost or failed storage, also where it ran last", () => {

@@ -513,8 +513,9 @@ export interface ClusterStatus {
    * QDeviceConnected, QuorumOverridden, TopologySound, TimingsSafe, Adopted (the hosts follow this object; False: it can
    * take them over with your consent, or a problem prevents that), StoreWentBack (bad when True; absent while it never
    * was so: the API server's store was put back to an earlier state, and nothing is started, moved or recovered until
-   * all nodes have said what runs on them; reasons Comparing, Settled), StorageInUse (bad when True, else absent: the
-   * spec has a storage no longer, or in another place, and guests have volumes there).
+   * all nodes have said what runs on them; reasons Comparing, Settled), ToleratesHostLoss (the guests under HA would all
+   * go on after the loss of any one host, with enough memory), StorageInUse (bad when True, else absent: the spec has a
+   * storage no longer, or in another place, and guests have volumes there).
    */
   conditions?: Condition[];
 }
@@ -4062,6 +4063,10 @@ export interface DiskInventoryStatus {
    * All volumes and branches on these storages, also those of no Guest.
    */
   disks?: DiskReport[];
+  /**
+   * One condition, Ready. False while the agent cannot read a storage.
+   */
+  conditions?: Condition[];
 }
 
 /**

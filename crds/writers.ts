@@ -19,6 +19,7 @@ export const MANAGERS = {
   guests: "quorate-guests",
   certificates: "quorate-certificates",
   storages: "quorate-storages",
+  resilience: "quorate-resilience",
   policies: "quorate-policies",
   images: "quorate-images",
   cloudInit: "quorate-cloud-init",
@@ -102,6 +103,12 @@ export const WRITERS: readonly Writer[] = [
     manager: MANAGERS.storages,
     who: "storages controller",
     owns: [...status("storages"), ...conditions("StorageInUse")],
+  },
+  {
+    kind: "Cluster",
+    manager: MANAGERS.resilience,
+    who: "resilience controller",
+    owns: conditions("ToleratesHostLoss"),
   },
   { kind: "Cluster", manager: MANAGERS.haStore, who: "CRM", owns: conditions("StoreWentBack") },
   {

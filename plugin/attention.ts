@@ -54,6 +54,8 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
 }
 
 /** Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own node has nothing to do. */
-function isNormal(kind: string, { reason }: Condition): boolean {
+function isNormal(kind: string, { type, reason }: Condition): boolean {
+  // TopologySound and Fresh say its other reasons.
+  if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   return (kind === "Guest" && reason === "Stopped") || (kind === "ReplicationJob" && reason === "TargetIsSource");
 }

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { dump } from "js-yaml";
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
+import { harmless, makeHarmless } from "./harmless.ts";
 import { palette, wantsColour } from "./palette.ts";
 import type { Look } from "./show-status.ts";
 
@@ -35,13 +36,21 @@ export function formatOption(): Option {
   return new Option("-o, --output <format>", "for programs: json or yaml").argParser(oneOf("json", "yaml"));
 }
 
-/** Prints data for programs, or else the text. */
+/** Control characters that JSON leaves as they are. */
+const UNESCAPED = /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
+
+/** Prints data for programs, or else the text, which must be made of these data. */
 export function show({ output }: Format, data: object, text: (nowMs: number, look: Look) => string): void {
   if (output === undefined) {
-    print(text(clock.wallMs(), look()));
+    // Before colours are added, which `print` would remove.
+    makeHarmless(data);
+    process.stdout.write(text(clock.wallMs(), look()));
     return;
   }
-  const json = JSON.stringify(data, undefined, 2);
+  const json = JSON.stringify(data, undefined, 2).replace(
+    UNESCAPED,
+    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
   // Through JSON, which leaves out what is not known.
   print(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
 }
@@ -52,11 +61,12 @@ function look(): Look {
   return { colours, width: stdout.isTTY ? stdout.columns : undefined };
 }
 
+/** Text from objects cannot command the terminal. */
 export function print(text: string): void {
-  process.stdout.write(text);
+  process.stdout.write(harmless(text));
 }
 
 /** What went wrong for one of several objects. */
 export function tellProblem(problem: string): void {
-  process.stderr.write(`${problem}\n`);
+  process.stderr.write(`${harmless(problem)}\n`);
 }

@@ -152,7 +152,24 @@ n3     Online   -          none      only when no node of group first-two can ta
         spec: { nodeAffinity: { guestNames: ["web1"], nodes: [{ name: "n3" }], enforcement: "Required" } },
         status: { conditions: [condition("Ready", "False", "GuestInTwoNodeRules", "web1 is in rule far too")] },
       },
-      { kind: "HAResource", metadata: { name: "web2" }, spec: {}, status: { state: "Started", nodeName: "n2" } },
+      {
+        kind: "HARule",
+        metadata: { name: "far" },
+        spec: { nodeAffinity: { guestNames: ["web1"], nodes: [{ name: "n2" }] } },
+        status: { conditions: [condition("Ready", "False", "GuestInTwoNodeRules")] },
+      },
+      {
+        kind: "Guest",
+        metadata: { name: "web2" },
+        spec: { service: { unit: "b.service" } },
+        status: { nodeName: "n2" },
+      },
+      {
+        kind: "HAResource",
+        metadata: { name: "web2" },
+        spec: {},
+        status: { state: "Started", nodeName: "n2", command: { uid: "a.1", action: "Start" } },
+      },
     ]);
     const text = why(view);
     assert.match(text, /^apart +apart from web2 +yes +-$/m);
@@ -175,7 +192,7 @@ n3     Online   -          none      only when no node of group first-two can ta
     };
     assert.equal(ofN2(120), undefined);
     assert.equal(ofN2(60), "its copy is older than maxDataAgeSeconds, so only with your consent");
-    assert.equal(ofN2(120, false), "a volume is not replicated, so it cannot start there");
+    assert.equal(ofN2(120, false), "volume root is not replicated, so it cannot start there");
   });
 
   it("lets a strict rule in force go before the group", () => {

@@ -19,6 +19,7 @@ import { addReplication } from "./replication-commands.ts";
 import { rotateKey } from "./rotate-key.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
 import { setDisarm, setMaintenance, setState, waitForArmed } from "./settings.ts";
+import { addSimulating } from "./simulate.ts";
 import { addUpgrade } from "./upgrade.ts";
 import { addViews } from "./view-commands.ts";
 
@@ -37,7 +38,7 @@ export async function main(args: string[]): Promise<void> {
       return;
     }
     const { text, exitCode } = failureOf(error);
-    process.stderr.write(`${text}\n`);
+    tellProblem(text);
     process.exitCode = exitCode;
   }
 }
@@ -52,6 +53,7 @@ function program(): Command {
   for (const add of [
     addViews,
     addFences,
+    addSimulating,
     addCreating,
     addStarting,
     addMoving,
@@ -292,7 +294,7 @@ function addImporting(top: Command): void {
         const { proposeImport } = await import("./import.ts");
         const { manifests, next } = await proposeImport(client, namespace);
         print(manifests);
-        process.stderr.write(`${next}\n`);
+        tellProblem(next);
       }),
     );
 }

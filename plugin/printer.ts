@@ -1,3 +1,5 @@
+import { harmless } from "./harmless.ts";
+
 /** Where a command prints what it follows. */
 export interface Printer {
   line(text: string): void;
@@ -17,7 +19,7 @@ export function printerOn(output: Output): Printer {
   let overwritable = false;
   let skipped = 0;
   const put = (text: string) => {
-    output.write(`${overwritable ? "\r\x1b[K" : ""}${text}`);
+    output.write(`${overwritable ? "\r\x1b[K" : ""}${harmless(text)}`);
   };
   return {
     line(text) {

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { CLUSTER_NODES, GUESTS } from "../crds/index.ts";
 import { bundleName, writeBundle } from "./bundle-file.ts";
 import { findCluster, readCluster, readWarnings } from "./cluster-view.ts";
-import { clock, type Format, formatOption, print, show, withConnection } from "./command-line.ts";
+import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "./command-line.ts";
 import { type Connection, objectName } from "./connection.ts";
 import { explainResource } from "./explain-resource.ts";
 import { notFound } from "./failures.ts";
@@ -81,7 +81,7 @@ function addSupport(top: Command): void {
         const written = await writeBundle(files, options.output ?? bundleName(namespace, clock.wallMs()));
         const problems = files.find(({ path }) => path === "problems.txt")?.text ?? "";
         print(`${written}\n`);
-        if (problems !== "none\n") process.stderr.write(`not everything could be read:\n${problems}`);
+        if (problems !== "none\n") tellProblem(`not everything could be read:\n${problems.trimEnd()}`);
       }),
     );
 }

@@ -35,7 +35,10 @@ export function deviceParameters(node: string, device: FenceDevice, secret: Secr
         "InvalidDevice",
         `fence device ${device.name} of ${node}: parameter ${name.slice(0, 63)} cannot be set like this; correct spec.fencing.devices`,
       );
-  const secrets: string[] = [];
+  // The object may hold credentials too, against advice.
+  const secrets = [...values].flatMap(([name, value]) =>
+    CREDENTIAL.test(name) && !/^(username|login)$/.test(name) ? value : [],
+  );
   // The more exact key comes last, and counts.
   for (const prefix of [`${device.name}.`, `${node}.${device.name}.`])
     for (const [key, data] of Object.entries(secret?.data ?? {})) {

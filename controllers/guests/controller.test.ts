@@ -90,7 +90,9 @@ describe("a new guest", () => {
     const cached = snapshot([guest("web")]);
     assert.deepEqual(planGuests(cached, undefined, now, {}), { needs: ["present"] });
     assert.deepEqual(plan(cached, { guests: [guest("web", {}, { nodeName: "n2", vmid: 100 })] }), []);
-    const onRecord = [{ metadata: { name: "web" }, status: { nodeName: "n3" } }] as unknown as Snapshot["resources"];
+    const onRecord = [
+      { metadata: { name: "web" }, spec: {}, status: { nodeName: "n3" } },
+    ] as unknown as Snapshot["resources"];
     assert.match(plan(cached, { resources: onRecord }).at(-1) ?? "", /"nodeName":"n3"/);
   });
 

@@ -31,6 +31,7 @@ import type { ClusterObjects } from "./objects.ts";
 export type { ClusterObjects } from "./objects.ts";
 export { onRecord } from "./on-record.ts";
 export { type NodeVerdict, place, type World, worldOf } from "./step/index.ts";
+export { type Fate, type Forecast, type Supposition, whatIf } from "./what-if.ts";
 
 export interface CrmOptions {
   readonly client: KubeApi;

@@ -11,6 +11,8 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
   const objects = {
     ...stored,
     nodes: stored.nodes.map(withMaintenance),
+    // Without the ages of Leases, the guests that they name prove nothing.
+    leases: [],
     guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
     resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? withoutHa(guest)),
   };

@@ -1,3 +1,2 @@
 /** Connections of a user to an agent, through the API server. They know no terminal, so that other front ends can use them. */
-export { harmless } from "./harmless.ts";
 export { openSession, type Place } from "./session.ts";

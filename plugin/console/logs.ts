@@ -3,8 +3,8 @@ import type { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { QuorateError } from "../../lib/errors.ts";
 import { newInLog, readBytes, readMessage } from "../../relay/index.ts";
+import { harmless, harmlessPieces } from "../harmless.ts";
 import { openGuest, stayConnected } from "./guest.ts";
-import { harmless, harmlessPieces } from "./harmless.ts";
 import type { Place } from "./session.ts";
 
 /** More than any host keeps. */

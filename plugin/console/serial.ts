@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
+import { harmless } from "../harmless.ts";
 import { stayConnected } from "./guest.ts";
-import { harmless } from "./harmless.ts";
 import type { Place } from "./session.ts";
 
 /** Ctrl-], as in telnet and virsh. */

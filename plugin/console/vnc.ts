@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { harmless } from "../harmless.ts";
 import { openGuest } from "./guest.ts";
-import { harmless } from "./harmless.ts";
 import type { Place } from "./session.ts";
 
 /** Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's present node. */

@@ -6,7 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { CLUSTER_NODES, GUEST_IMAGES, type GuestImage } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { readMessage, sendMessage } from "../../relay/index.ts";
-import { harmless, openSession, type Place } from "../console/index.ts";
+import { openSession, type Place } from "../console/index.ts";
 import { notFound, usageError } from "../failures.ts";
 import type { Printer } from "../printer.ts";
 
@@ -39,7 +39,7 @@ export async function uploadImage(place: Place, file: string, options: UploadOpt
       printer.line(`${node}: stored`);
     } catch (error) {
       if (!(error instanceof QuorateError) || error.reason === "Forbidden") throw error;
-      printer.line(`${node}: failed: ${harmless(error.message)}`);
+      printer.line(`${node}: failed: ${error.message}`);
       failed.push(node);
     }
   }

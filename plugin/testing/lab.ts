@@ -153,6 +153,7 @@ export function labDrafts(ago: Ago): Draft[] {
         kind: "Machine",
         state: "Running",
         lastNodeName: "n1",
+        volumes: [{ name: "root" }],
         conditions: [condition("Ready", "True", "Running")],
       },
     },
@@ -177,6 +178,7 @@ export function labDrafts(ago: Ago): Draft[] {
         state: "Started",
         nodeName: "n1",
         lastTransitionTime: ago(185),
+        guarded: true,
         command: { uid: "a.4", action: "Start" },
         result: { uid: "a.4", outcome: "Ok" },
         conditions: [

@@ -132,3 +132,42 @@ spec:
                         type: string
                         format: date-time
                         description: It has everything that the guest wrote until this time.
+                conditions:
+                  type: array
+                  maxItems: 32
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  description: One condition, Ready. False while the agent cannot read a storage.
+                  items:
+                    title: Condition
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    description: One condition.
+                    properties:
+                      type:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Which condition.
+                      status:
+                        type: string
+                        enum: ["True", "False", Unknown]
+                        description: Whether it holds.
+                      observedGeneration:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                        description: The metadata.generation for which it was found.
+                      lastTransitionTime:
+                        type: string
+                        format: date-time
+                        description: When its status last changed.
+                      reason:
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        description: Why, one CamelCase word for machines.
+                      message:
+                        type: string
+                        maxLength: 4096
+                        description: Why, and what to do, for people.

@@ -24,3 +24,13 @@ export function harmlessPieces(): (piece?: Uint8Array) => string {
     return harmless(text.slice(0, text.length - held.length));
   };
 }
+
+/** Replaces each text in a report by its harmless form, on one line: a line break could pass for output of the plugin. */
+export function makeHarmless(report: object): void {
+  for (const [key, value] of Object.entries(report)) {
+    if (typeof value === "object" && value !== null) makeHarmless(value);
+    if (typeof value !== "string") continue;
+    const plain = harmless(value).replaceAll(/\s*\n\s*/g, " ");
+    if (plain !== value) Object.assign(report, { [key]: plain });
+  }
+}

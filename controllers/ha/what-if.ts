@@ -1,0 +1,142 @@
+/** Plays the loss or the drain of hosts through the CRM's step, with agents that carry out every command. Pure. */
+import { bytesOf, type NodeData } from "../../crds/index.ts";
+import { named } from "../../lib/named.ts";
+import type { ClusterObjects } from "./objects.ts";
+import {
+  type CrmState,
+  type CrmView,
+  crmStep,
+  DEFAULT_CRM_PARAMETERS,
+  type GuestRecord,
+  type GuestView,
+  type NodeVerdict,
+  type NodeView,
+  place,
+  worldOf,
+} from "./step/index.ts";
+
+export interface Supposition {
+  readonly lose: readonly string[];
+  readonly drain: readonly string[];
+}
+
+/** What becomes of one running guest that is affected. */
+export interface Fate {
+  readonly guest: string;
+  readonly from: string;
+  /** `Stays`: it runs on where it is, on a drained node. */
+  readonly outcome: "Recovered" | "Moved" | "Down" | "Stays";
+  readonly to?: string;
+  /** Of a recovery. Absent: it is not known. */
+  readonly ageOfDataSeconds?: number;
+  /** Why it goes nowhere. */
+  readonly reason?: "NoQuorum" | "NotUnderHA" | "NotGuarded" | "NoNode";
+  /** With `NoNode`: what speaks against each other node. */
+  readonly verdicts?: Readonly<Record<string, NodeVerdict>>;
+}
+
+export interface NodeMemory {
+  readonly node: string;
+  /** What its running guests are defined with, afterwards. */
+  readonly neededBytes: number;
+  readonly memoryBytes: number;
+}
+
+export interface Forecast {
+  readonly quorate: boolean;
+  readonly guests: readonly Fate[];
+  /** The nodes that get guests, and have less memory than their guests are defined with. */
+  readonly overcommitted: readonly NodeMemory[];
+}
+
+interface Moment {
+  readonly state: CrmState;
+  readonly view: CrmView;
+}
+
+/** A recovery, a failback and the moves of its partners take fewer. */
+const MOST_STEPS = 64;
+const STEP_MS = 10_000;
+const NEWEST: NodeData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
+
+/** @param present as `onRecord` makes it of the objects */
+export function whatIf(objects: ClusterObjects, present: Moment, supposed: Supposition, wallMs: number): Forecast {
+  const quorate = keepsQuorum(objects, supposed.lose, present.view);
+  const { ages, ...end } = play({ state: present.state, view: { ...supposing(present.view, supposed), quorate } });
+  const world = worldOf(end.state, end.view);
+  const needed = new Map<string, number>();
+  const guests = objects.guests.flatMap(({ metadata: { name: guest }, spec }): Fate[] => {
+    const { owner: from, running } = named(present.view.guests, guest) ?? {};
+    if (from === undefined || running !== true) return [];
+    const record = named(end.state.guests, guest);
+    const to = record?.node ?? from;
+    needed.set(to, (needed.get(to) ?? 0) + bytesOf(spec.resources.memory));
+    const isLost = supposed.lose.includes(from);
+    if (to !== from) {
+      const time = ages.get(guest) ?? Infinity;
+      const age = time > 1 && { ageOfDataSeconds: Math.max(0, Math.round((wallMs - time) / 1000)) };
+      return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
+    }
+    if (!isLost && !supposed.drain.includes(from)) return [];
+    const stays = { guest, from, outcome: isLost ? "Down" : "Stays" } as const;
+    const isUnderHa = objects.resources.some((one) => one.metadata.name === guest && one.spec.state !== "Ignored");
+    if (record === undefined || (isLost && !isUnderHa)) return [{ ...stays, reason: "NotUnderHA" }];
+    if (!quorate) return [{ ...stays, reason: "NoQuorum" }];
+    if (isLost && record.state !== "Recovery") return [{ ...stays, reason: "NotGuarded" }];
+    const verdicts = [...place(guest, record, isLost ? "recover" : "stay", world).verdicts()];
+    return [{ ...stays, reason: "NoNode", verdicts: Object.fromEntries(verdicts.filter(([node]) => node !== from)) }];
+  });
+  const overcommitted = [...new Set(guests.flatMap(({ to }) => to ?? []))].sort().flatMap((node) => {
+    const memoryBytes = named(present.view.nodes, node)?.capacity.memory ?? 0;
+    const neededBytes = needed.get(node) ?? 0;
+    return memoryBytes > 0 && neededBytes > memoryBytes ? [{ node, neededBytes, memoryBytes }] : [];
+  });
+  return { quorate, guests, overcommitted };
+}
+
+function keepsQuorum({ cluster, nodes }: ClusterObjects, lose: readonly string[], view: CrmView): boolean {
+  const { totalVotes = 0, neededVotes = 1 } = cluster.status?.quorum ?? {};
+  const lost = nodes.filter(({ metadata: { name } }) => lose.includes(name) && named(view.nodes, name)?.member);
+  return lost.reduce((votes, { status }) => votes - (status?.votes ?? 0), totalVotes) >= neededVotes;
+}
+
+function supposing(view: CrmView, { lose, drain }: Supposition): CrmView {
+  const fenced = { member: false, agentAlive: false, lease: "crm", fence: { proven: true, reasons: [] } } as const;
+  const nodeOf = (name: string, node: NodeView): NodeView => {
+    if (lose.includes(name)) return { ...node, ...fenced };
+    return drain.includes(name) || node.maintenance ? { ...node, maintenance: true, agentMode: "Maintenance" } : node;
+  };
+  const nodes = Object.entries(view.nodes).map(([name, node]) => [name, nodeOf(name, node)]);
+  // The balance would move guests for reasons of its own.
+  const { autoRebalance: _, ...policy } = view.policy;
+  return { ...view, policy, nodes: Object.fromEntries(nodes) };
+}
+
+/** @returns also the time of the data that each guest was recovered from */
+function play({ state, view }: Moment): Moment & { ages: Map<string, number> } {
+  const ages = new Map<string, number>();
+  for (let step = 1; step <= MOST_STEPS; step++) {
+    const result = crmStep(state, view, step * STEP_MS, DEFAULT_CRM_PARAMETERS);
+    const guests = { ...view.guests };
+    state = result.state;
+    let isBusy = false;
+    for (const [id, record] of Object.entries(state.guests)) {
+      const guest = named(guests, id);
+      const isAsked = record.command.action !== "None" && guest?.result?.uid !== record.command.uid;
+      if (guest === undefined || !isAsked || named(view.nodes, record.node)?.agentAlive !== true) continue;
+      const data = named(guest.data ?? {}, record.node);
+      if (record.failover !== undefined && !ages.has(id)) ages.set(id, data?.is === "Older" ? data.time : Infinity);
+      guests[id] = obeyed(guest, record);
+      isBusy = true;
+    }
+    view = { ...view, guests };
+    if (!isBusy && !result.effects.some(({ type }) => type === "setResource")) break;
+  }
+  return { state, view, ages };
+}
+
+function obeyed(guest: GuestView, { node, target, state, command }: GuestRecord): GuestView {
+  const result = { uid: command.uid, outcome: "Ok", nodeName: node, armed: true } as const;
+  const data = guest.data && { data: { ...guest.data, [target ?? node]: NEWEST } };
+  return { ...guest, ...data, result, owner: node, running: state === "Started" };
+}

@@ -1,0 +1,73 @@
+import { CLUSTER_UID, CLUSTERS, findCondition, isAdopted, MANAGERS, theCluster } from "../../crds/index.ts";
+import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
+import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
+import { type ClusterObjects, onRecord, whatIf } from "../ha/index.ts";
+import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+
+const TYPE = "ToleratesHostLoss";
+/** A forecast for each host is many steps of the CRM, so changes are taken in together. */
+const AT_MOST_EVERY_MS = 30_000;
+const NAMED_GUESTS = 5;
+
+/** When it last looked, on the clock that never steps. */
+type Memory = number;
+
+/** Says in a condition of the Cluster whether the guests under HA would all run after the loss of any one host. */
+export function resilienceController(): Controller<Memory, Record<never, never>> {
+  return {
+    name: "resilience",
+    reads: {
+      clusters: (cluster) => JSON.stringify([cluster?.metadata.generation, cluster?.status?.quorum]),
+      nodes: (node) => JSON.stringify([node?.metadata.generation, node?.status?.state, node?.status?.capacity]),
+      guests: (guest) => JSON.stringify([guest?.metadata.generation, guest?.status?.state, guest?.status?.nodeName]),
+      resources: true,
+      groups: true,
+      rules: true,
+      inventories: true,
+    },
+    gather: {},
+    plan: planResilience,
+  };
+}
+
+function planResilience(snapshot: Snapshot, last: Memory | undefined, now: Moment): Plan<Memory, Record<never, never>> {
+  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  if (cluster === undefined || !isAdopted(cluster) || cluster.status?.quorum?.quorate !== true)
+    return { work: NOTHING };
+  const waitMs = (last ?? -Infinity) + AT_MOST_EVERY_MS - now.elapsedMs;
+  if (last !== undefined && waitMs > 0) return { work: NOTHING, memory: last, lookAgainMs: waitMs };
+  const finding = toleranceOf({ ...snapshot, cluster }, now.wallMs);
+  const before = findCondition(cluster, TYPE);
+  const conditions = conditionsOf([finding], before && [before], cluster.metadata.generation, rfc3339(now.wallMs));
+  const write = applyStatus(CLUSTERS, { metadata: identityOf(cluster), status: { conditions } }, MANAGERS.resilience);
+  const differs = ownStatusDiffers(cluster.status, { conditions }, [], [TYPE]);
+  return { work: differs ? write : NOTHING, memory: now.elapsedMs };
+}
+
+export function toleranceOf(objects: ClusterObjects, wallMs: number): Finding {
+  const present = onRecord(objects, wallMs);
+  for (const [node, { member }] of Object.entries(present.view.nodes).sort(([a], [b]) => (a < b ? -1 : 1))) {
+    if (!member) continue;
+    const { quorate, guests, overcommitted } = whatIf(objects, present, { lose: [node], drain: [] }, wallMs);
+    const see = `kubectl quorate simulate --lose ${node} -n ${objects.cluster.metadata.namespace}`;
+    const no = (reason: string, what: string): Finding => {
+      return { type: TYPE, status: "False", reason, message: `without ${node}, ${what}; see ${see}` };
+    };
+    if (!quorate) return no("NoQuorum", "the cluster has no quorum");
+    const down = guests.filter(({ outcome, reason }) => outcome === "Down" && reason !== "NotUnderHA");
+    const names = down.slice(0, NAMED_GUESTS).map(({ guest }) => guest);
+    if (down.length > 0)
+      return no(
+        "GuestsStayDown",
+        `${names.join(", ")}${down.length > names.length ? " and others" : ""} would stay down`,
+      );
+    if (overcommitted[0] !== undefined)
+      return no("NotEnoughMemory", `${overcommitted[0].node} has less memory than its guests are defined with`);
+  }
+  return {
+    type: TYPE,
+    status: "True",
+    reason: "Tolerated",
+    message: "all guests under HA go on if any one host is lost",
+  };
+}

@@ -1,0 +1,1 @@
+export { resilienceController, toleranceOf } from "./controller.ts";
