@@ -133,12 +133,12 @@ spec:
                   type: string
                   maxLength: 15
                   description: >-
-                    Name of the corosync cluster, 1 to 15 letters, digits and inner hyphens. Default: metadata.name. It must be the only
+                    Name of the corosync cluster, 1 to 15 letters, digits, and inner hyphens and underscores. Default: metadata.name. It must be the only
                     cluster of that name on its networks, because hosts of two clusters of one name would try to join each other. Cannot
                     change.
                   x-kubernetes-validations:
-                    - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9-]*[a-zA-Z0-9])?$')
-                      message: "not a name for a cluster; use 1 to 15 letters, digits and hyphens, beginning and ending with a letter or digit"
+                    - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9_-]*[a-zA-Z0-9])?$')
+                      message: "not a name for a cluster; use 1 to 15 letters, digits, hyphens and underscores, beginning and ending with a letter or digit"
                 links:
                   type: array
                   minItems: 1

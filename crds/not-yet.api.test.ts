@@ -37,6 +37,12 @@ before(async () => {
   if (skip) return;
   controlPlane = await startApi();
   await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "admission/not-yet.yaml")]);
+  await controlPlane.kubectl([
+    "apply",
+    "--server-side",
+    "-f",
+    join(import.meta.dirname, "admission/fence-credentials.yaml"),
+  ]);
   await until(
     "the policies are in force",
     async () => (await warnings(...(SETTINGS[0] as [string, object]))).length > 0,
@@ -61,6 +67,22 @@ it("warns of each setting that has no effect", { skip }, async () => {
   );
   const all = NOT_YET.map((each) => `${each.kind} ${settingOf(each)}`);
   assert.deepEqual([...new Set(warned.flat())].sort(), all.sort());
+});
+
+it("warns of a credential among the parameters of a fence device", { skip }, async () => {
+  const said = async (parameters) => {
+    const spec = { fencing: { devices: [{ name: "pdu", agent: "fence_apc_snmp", parameters }] } };
+    const object = {
+      apiVersion: API_VERSION,
+      kind: "ClusterNode",
+      metadata: { name: "n1", namespace: "default" },
+      spec,
+    };
+    const args = ["create", "--dry-run=server", "-f", "-"];
+    return (await controlPlane.kubectl(args, { input: JSON.stringify(object) })).stderr;
+  };
+  await until("the warning", async () => /has a credential among/.test(await said({ community: "private" })));
+  assert.equal(await said({ plug: "1" }), "");
 });
 
 for (const [kind, spec] of Object.entries(SOUND))

@@ -28,9 +28,9 @@ export interface Cluster {
  */
 export interface ClusterSpec {
   /**
-   * Name of the corosync cluster, 1 to 15 letters, digits and inner hyphens. Default: metadata.name. It must be the only
-   * cluster of that name on its networks, because hosts of two clusters of one name would try to join each other. Cannot
-   * change.
+   * Name of the corosync cluster, 1 to 15 letters, digits, and inner hyphens and underscores. Default: metadata.name. It
+   * must be the only cluster of that name on its networks, because hosts of two clusters of one name would try to join
+   * each other. Cannot change.
    */
   clusterName?: string;
   /**

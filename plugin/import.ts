@@ -2,6 +2,7 @@ import { dump } from "js-yaml";
 import {
   type CorosyncConfig,
   type ForeignCluster,
+  objectName,
   parseCorosync,
   readForeignCluster,
   SCHED_RR_ANNOTATION,
@@ -33,7 +34,10 @@ export async function proposeImport(client: Pick<KubeApi, "list">, namespace: st
       objects.map((object) => dump(object, { lineWidth: -1 })).join("---\n"),
     next:
       `Nothing is changed. Read the manifests, add spec.storages, and apply them. Then kubectl quorate status -n ${namespace} says what is ` +
-      `missing, such as an agent, and last: kubectl quorate adopt -n ${namespace}`,
+      `missing, such as an agent, and last: kubectl quorate adopt -n ${namespace}` +
+      (cluster.qnetd === undefined
+        ? ""
+        : `\nThe QDevice at ${cluster.qnetd} gives no vote from then on, until the Cluster has it in spec.qdevice (docs/cluster.md, "Two hosts").`),
   };
 }
 
@@ -70,7 +74,7 @@ function oneCluster(
 
 function clusterOf(config: CorosyncConfig, namespace: string): object {
   const { clusterName, tokenMilliseconds, links, realtime } = config;
-  const name = clusterName.toLowerCase();
+  const name = objectName(clusterName);
   return {
     apiVersion: API_VERSION,
     kind: "Cluster",

@@ -21,7 +21,7 @@ const is =
   (text: string) =>
     texts.includes(text);
 const number = (text: string) => /^(0|[1-9]\d{0,9})$/.test(text);
-const word = (text: string) => /^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/.test(text);
+const word = (text: string) => /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/.test(text);
 const address = (text: string) => isIP(text) !== 0 && !text.includes("%");
 
 const RINGS = Object.fromEntries([0, 1, 2, 3, 4, 5, 6, 7].map((link) => [`ring${link}_addr`, address]));

@@ -6,6 +6,7 @@ import type { Host } from "../host/index.ts";
 const FOLDER = "/etc/corosync/qdevice/net/nssdb";
 /** Says what the database was made of. */
 const MADE_OF = `${FOLDER}/quorate`;
+const KEPT = `${FOLDER}.before-quorate`;
 const COMMAND_TIMEOUT_MS = 20_000;
 
 export interface Credentials {
@@ -22,7 +23,11 @@ export interface Credentials {
  */
 export async function ensureDatabase(host: Host, { identity, authority }: Credentials): Promise<boolean> {
   const wanted = createHash("sha256").update(identity).update(authority).digest("hex");
-  if ((await host.readFile(MADE_OF))?.toString() === wanted) return false;
+  const madeOf = (await host.readFile(MADE_OF))?.toString();
+  if (madeOf === wanted) return false;
+  // The database of an imported cluster is its way back.
+  const isForeign = madeOf === undefined && (await host.folders.isThere(FOLDER)) && !(await host.folders.isThere(KEPT));
+  if (isForeign) await host.folders.rename(FOLDER, KEPT);
   await host.folders.remove(FOLDER);
   await host.folders.make(FOLDER, 0o700);
   const write = async (name: string, data: string | Uint8Array) => {

@@ -3,7 +3,7 @@ import type { ConfigMap, KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { CONF_PATH, QDEVICE_UNIT } from "../corosync/index.ts";
+import { CONF_PATH, hasForeignConf, QDEVICE_UNIT } from "../corosync/index.ts";
 import { type Host, installDropIn, restartUnit, startUnit, stopUnit, unitState } from "../host/index.ts";
 import { LookAgain } from "../look-again.ts";
 import { ensureDatabase } from "./certificate-database.ts";
@@ -65,6 +65,8 @@ export class QDevice {
     const what = JSON.stringify([settings, cluster()?.spec.qdevice, config()?.metadata.resourceVersion]);
     if (!this.#found.isDue(what)) return;
     const server = cluster()?.spec.qdevice?.host;
+    // The vote of a cluster that others made is theirs, until that cluster is imported.
+    if (await hasForeignConf(host)) return this.#found.foundSo(what);
     try {
       const state = await this.#align(settings);
       this.#state = (await this.#refusal(server)) ?? state;

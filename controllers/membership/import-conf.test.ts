@@ -92,6 +92,17 @@ test("its tuning is kept, and read back from the hosts; what fencing depends on 
   assert.deepEqual(parseCorosync(renderCorosync(normalize(config), 5))?.config, config);
 });
 
+test("capitals, underscores, defaults that are spelled out and a QDevice are no obstacle", () => {
+  const theirs = THEIRS.replace("name: web", "name: Home_Lab")
+    .replace("name: b", "name: Box_Two")
+    .replace("token: 5000", "crypto_model: nss")
+    .replace("linknumber: 0", "linknumber: 0\n    knet_transport: udp")
+    .replace("two_node: 1", "device {\n    model: net\n    net {\n      host: 192.0.2.9\n    }\n  }");
+  const { obstacles, config = assert.fail(String(obstacles)), qnetd } = readForeignCluster(theirs) ?? {};
+  assert.deepEqual([config.clusterName, config.nodes.at(-1)?.name, qnetd], ["Home_Lab", "box-two", "192.0.2.9"]);
+  assert.equal(config.qdevice, undefined);
+});
+
 describe("what cannot be taken over while it runs is said, with the way", () => {
   const cases: [string, string, RegExp][] = [
     ["transport: knet", "transport: udpu", /transport is udpu.*all hosts must stop corosync/],
@@ -102,9 +113,8 @@ describe("what cannot be taken over while it runs is said, with the way", () => 
     ["linknumber: 0", "mcastport: 5505", /link 0 uses port 5505, and not 5405/],
     ["two_node: 1", "auto_tie_breaker: 1", /^auto_tie_breaker gives quorum without a majority.*one after the other/],
     ["two_node: 1", "allow_downscale: 1", /^allow_downscale/],
-    ["two_node: 1", "device {\n    votes: 1\n  }", /QDevice/],
     ["provider", "supplier", /knows no quorum/],
-    ["name: b", "name: B", /^node B needs the name of its ClusterNode, in small letters/],
+    ["name: b", "name: A", /^several nodes would be the ClusterNode a/],
     ["name: b", "alias: b", /^node 192.0.2.2 needs the name/],
     ["nodeid: 20", "nodeid: 3232235777", /1 to 9999/],
     ["192.0.2.2", "b.example", /has the name b.example as address/],

@@ -10,6 +10,8 @@ export interface ForeignCluster {
   readonly version: number;
   /** The same cluster as Quorate would write it. Undefined: there are obstacles. */
   readonly config?: CorosyncConfig;
+  /** Its server, if it has a QDevice. The device is dropped, and is added again with a certificate of Quorate. */
+  readonly qnetd?: string;
   /** Why it cannot be taken over while it runs, each with what to do. */
   readonly obstacles: readonly string[];
   /** Settings that change or go, one a line: `- name: value` as it is, `+ name: value` as it will be. */
@@ -27,7 +29,9 @@ export function readForeignCluster(text: string): ForeignCluster | undefined {
     if (obstacles.length > 0) return { clusterName, version, obstacles, differences: [] };
     const config = { ...configOf(description), ...tuningOf(conf.settings) };
     const next = readConf(renderCorosync(config, version + 1));
-    return { clusterName, version, config, obstacles, differences: differencesOf(conf.settings, next.settings) };
+    const differences = differencesOf(conf.settings, next.settings);
+    const { qdevice } = description;
+    return { clusterName, version, config, obstacles, differences, ...(qdevice && { qnetd: qdevice.host ?? "" }) };
   } catch {
     return undefined;
   }
@@ -42,13 +46,21 @@ const ENCRYPTED =
 function obstaclesOf(description: ConfDescription): string[] {
   const { clusterName = "", nodes } = description;
   return [
-    ...(/^[A-Za-z0-9]([-A-Za-z0-9]{0,13}[A-Za-z0-9])?$/.test(clusterName)
+    ...(/^[A-Za-z0-9]([-_A-Za-z0-9]{0,13}[A-Za-z0-9])?$/.test(clusterName)
       ? []
-      : [`"${clusterName}" is no name that a Cluster can have; write another cluster_name ${EVERYWHERE}`]),
+      : [`"${clusterName}" is no name that a Cluster can have; write another cluster_name; ${AT_REST}`]),
     ...obstaclesOfTraffic(description),
     ...obstaclesOfQuorum(description),
     ...(nodes.length === 0 ? [`it has no nodelist; write one ${EVERYWHERE}`] : nodes.flatMap(obstaclesOfNode)),
+    ...[...Map.groupBy(nodes, ({ name = "" }) => objectName(name))]
+      .filter(([name, same]) => name !== "" && same.length > 1)
+      .map(([name]) => `several nodes would be the ClusterNode ${name}; give one of them another name ${EVERYWHERE}`),
   ];
+}
+
+/** The name that Kubernetes accepts for a cluster or a node. A node can be renamed while corosync runs, which then finds it by its address. */
+export function objectName(name: string): string {
+  return name.toLowerCase().replaceAll("_", "-");
 }
 
 /** What members must have in common to hear each other. */
@@ -56,9 +68,10 @@ function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescripti
   if (transport !== "knet") return [`its transport is ${transport}, and Quorate uses knet; ${ENCRYPTED}; ${AT_REST}`];
   const { cipher, hash, keyFile, keyInConf } = crypto;
   if (cipher === "none") return [`its traffic is not encrypted; ${ENCRYPTED}; ${AT_REST}`];
-  const fixed = Object.keys(unknown).filter((name) =>
-    /^totem\.(crypto_model|interface\.\d+\.knet_transport)$/.test(name),
-  );
+  // Some tools spell the defaults out.
+  const fixed = Object.entries(unknown)
+    .filter(([name]) => /^totem\.(crypto_model|interface\.\d+\.knet_transport)$/.test(name))
+    .flatMap(([name, value]) => (value === "nss" || value === "udp" ? [] : name));
   return [
     ...(/^sha(256|384|512)$/.test(hash) ? [] : [`its hash is ${hash}, and Quorate needs sha256 or better; ${AT_REST}`]),
     ...(keyFile === undefined && keyInConf === undefined
@@ -73,7 +86,7 @@ function obstaclesOfTraffic({ transport, crypto, links, unknown }: ConfDescripti
   ];
 }
 
-function obstaclesOfQuorum({ quorum, qdevice, unknown }: ConfDescription): string[] {
+function obstaclesOfQuorum({ quorum, unknown }: ConfDescription): string[] {
   // Corosync reads these only when it starts. With them, a part of the cluster without a majority can be quorate.
   const exceptions = Object.entries({
     auto_tie_breaker: quorum.autoTieBreaker,
@@ -89,18 +102,15 @@ function obstaclesOfQuorum({ quorum, qdevice, unknown }: ConfDescription): strin
       (name) =>
         `${name} gives quorum without a majority; take it out on every host, and restart corosync on one after the other`,
     ),
-    ...(qdevice === undefined
-      ? []
-      : [`it has a QDevice; stop corosync-qdevice, and take the section device out ${EVERYWHERE}`]),
   ];
 }
 
 function obstaclesOfNode({ name, nodeId = 0, votes, addresses }: ConfDescription["nodes"][number]): string[] {
   const called = name ?? addresses[0]?.address ?? `${nodeId}`;
   return [
-    ...(name !== undefined && /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(name)
+    ...(name !== undefined && /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/.test(objectName(name))
       ? []
-      : [`node ${called} needs the name of its ClusterNode, in small letters; write it as name ${EVERYWHERE}`]),
+      : [`node ${called} needs the name of its ClusterNode; write it as name ${EVERYWHERE}`]),
     ...(nodeId >= 1 && nodeId <= 9999 ? [] : [`node ${called} has id ${nodeId}, and not one of 1 to 9999; ${AT_REST}`]),
     ...(votes <= 255 ? [] : [`node ${called} has ${votes} votes, more than 255; lower them ${EVERYWHERE}`]),
     ...addresses
@@ -129,7 +139,7 @@ function configOf({
       .filter(({ number }) => nodes.some(({ addresses }) => addresses.some(({ link }) => link === number)))
       .map(({ number, priority }) => ({ number, priority })),
     nodes: nodes
-      .map(({ name = "", nodeId = 0, votes, addresses }) => ({ name, nodeId, votes, addresses }))
+      .map(({ name = "", nodeId = 0, votes, addresses }) => ({ name: objectName(name), nodeId, votes, addresses }))
       .sort((a, b) => a.nodeId - b.nodeId),
   };
 }

@@ -126,7 +126,7 @@ function block(items: readonly Item[], indent: string): string {
 
 /** Host, node and cluster names, and words: nothing that could end a line or a section. */
 function word(text: string): string {
-  if (!/^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$/.test(text)) throw unfit(JSON.stringify(text));
+  if (!/^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/.test(text)) throw unfit(JSON.stringify(text));
   return text;
 }
 

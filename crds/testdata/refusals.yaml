@@ -46,9 +46,9 @@
     spec:
       links:
         - { network: 10.6.0.0/24 }
-      clusterName: my_lab
+      clusterName: my+lab
   error: |-
-    The Cluster "lab" is invalid: spec.clusterName: Invalid value: "my_lab": not a name for a cluster; use 1 to 15 letters, digits and hyphens, beginning and ending with a letter or digit
+    The Cluster "lab" is invalid: spec.clusterName: Invalid value: "my+lab": not a name for a cluster; use 1 to 15 letters, digits, hyphens and underscores, beginning and ending with a letter or digit
 
 - name: a corosync name of 16 characters
   manifest:
