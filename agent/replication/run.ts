@@ -1,5 +1,6 @@
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { takeSet } from "../snapshots/index.ts";
 import {
   type GuestVolume,
   inspectVolumes,
@@ -195,34 +196,13 @@ class Run {
     const { job } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
-    const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
-    const atOnce = volumes.length === 1 || (groups.length === 1 && (await groups[0]?.[0].atomicSnapshots()) === true);
-    this.#signal?.throwIfAborted();
-    const letGo = await this.#parts.quiesce(atOnce ? "Freeze" : "Pause");
-    try {
-      for (const [storage, group] of groups)
-        await storage.snapshot(
-          group.map(({ ref }) => ref),
-          name,
-          job,
-        );
-    } finally {
-      const held = await letGo().catch(async (error: unknown) => {
-        if (!atOnce) await this.#discard(volumes, name).catch(() => {});
-        throw error;
-      });
-      this.#consistency = held?.consistency;
-      if (held?.note !== undefined) this.#log.add(held.note);
-    }
+    const { host, quiesce } = this.#parts;
+    const inspect = () => this.#inspect();
+    const held = await takeSet({ host, owner: job, name, volumes, inspect, quiesce, signal: this.#signal });
+    this.#consistency = held.consistency;
+    if (held.note !== undefined) this.#log.add(held.note);
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);
     return name;
-  }
-
-  /** Snapshots of different moments are never sent. But the retention could keep them here, where they look like a set to go back to. */
-  async #discard(volumes: readonly VolumeRun[], name: string): Promise<void> {
-    const now = await this.#inspect();
-    for (const [i, { storage, ref }] of volumes.entries())
-      await storage.discard(ref, this.#request.job, now[i]?.versions.filter((version) => version.name === name) ?? []);
   }
 
   /** Checks the target's own list of versions. An acknowledgement alone is not enough. */
