@@ -36,6 +36,8 @@ export class NodeCaches {
   readonly #jobs: WatchCache<ReplicationJob>;
   readonly #config: WatchCache<ConfigMap>;
   readonly #catchingUp = new Set<object>();
+  /** The cache returns the same list as long as nothing has changed. */
+  #unitOwners: { readonly guests: readonly Guest[]; readonly byUnit: Map<string | undefined, string> } | undefined;
 
   constructor(
     options: Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "random">,
@@ -122,9 +124,14 @@ export class NodeCaches {
 
   /** The name of the Guest that owns this systemd unit. Of several, the oldest counts; of equal age, the first by name. */
   guestOfUnit(unit: string): string | undefined {
-    const age = ({ metadata }: Guest) => `${metadata.creationTimestamp ?? ""} ${metadata.name}`;
-    const claims = this.guests().filter(({ spec }) => spec.service?.unit === unit);
-    return claims.toSorted((a, b) => (age(a) < age(b) ? -1 : 1))[0]?.metadata.name;
+    const guests = this.guests();
+    if (this.#unitOwners?.guests !== guests) {
+      const age = ({ metadata }: Guest) => `${metadata.creationTimestamp ?? ""} ${metadata.name}`;
+      const oldestLast = guests.filter(({ spec }) => spec.service).sort((a, b) => (age(a) < age(b) ? 1 : -1));
+      const byUnit = new Map(oldestLast.map(({ spec, metadata }) => [spec.service?.unit, metadata.name]));
+      this.#unitOwners = { guests, byUnit };
+    }
+    return this.#unitOwners.byUnit.get(unit);
   }
 
   /** Other Guests with the same vmid. Undefined when the vmid is unique. */

@@ -67,7 +67,7 @@ export class HostUnits {
     const asked = [...new Set(units)];
     if (asked.length === 0) return new Map();
     // The bus leaves lists out. It is asked for each unit by itself, so an answer is of that name.
-    const told = await this.#host.systemd?.show(asked, PROPERTIES);
+    const told = await this.#host.systemd?.watch(asked, PROPERTIES);
     const blocks = told?.map((block, i) => new Map(block).set("Names", asked[i] ?? "")) ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
       throw unknown(asked.join(", "), new Error(`systemctl show told of ${blocks.length} units`));

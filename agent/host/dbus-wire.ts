@@ -5,9 +5,12 @@
 export type DbusValue = string | number | bigint | boolean | readonly DbusValue[];
 
 export interface DbusMessage {
-  /** 2: a reply, 3: an error, others are of no interest. */
+  /** 2: a reply, 3: an error, 4: a signal, others are of no interest. */
   readonly type: number;
   readonly replyTo: number | undefined;
+  /** The object that a signal is about, and the signal's name. */
+  readonly path: string | undefined;
+  readonly member: string | undefined;
   readonly errorName: string | undefined;
   readonly body: readonly DbusValue[];
 }
@@ -22,6 +25,7 @@ export interface DbusCall {
 }
 
 const CALL = 1;
+export const SIGNAL = 4;
 const MAX_BYTES = 128 * 1024 * 1024;
 /** Bytes of the fixed part, with the length of the header's fields at its end. */
 const FIXED = 16;
@@ -66,14 +70,18 @@ export function readMessage(bytes: Buffer): { message: DbusMessage; length: numb
   const body = new Reader(bytes.subarray(bodyStart, length), 0);
   const signature = String(fields.get(FIELD.signature) ?? "");
   const reply = fields.get(FIELD.reply);
-  const error = fields.get(FIELD.error);
+  const text = (field: number) => (fields.has(field) ? String(fields.get(field)) : undefined);
+  const isSignal = bytes[1] === SIGNAL;
   return {
     length,
     message: {
       type: bytes[1] ?? 0,
       replyTo: typeof reply === "number" ? reply : undefined,
-      errorName: typeof error === "string" ? error : undefined,
-      body: typesOf(signature).map((type) => body.value(type)),
+      path: text(FIELD.path),
+      member: text(FIELD.member),
+      errorName: text(FIELD.error),
+      // Systemd sends large signals for each change of any unit, and only their subject matters.
+      body: isSignal ? [] : typesOf(signature).map((type) => body.value(type)),
     },
   };
 }

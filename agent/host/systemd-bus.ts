@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { type DbusMessage, type DbusValue, readMessage, writeCall } from "./dbus-wire.ts";
+import { type DbusMessage, type DbusValue, readMessage, SIGNAL, writeCall } from "./dbus-wire.ts";
 
 /** Systemd's own socket, which `systemctl` of root uses too. */
 export const SYSTEMD_SOCKET = "/run/systemd/private";
@@ -35,16 +35,27 @@ export class SystemdBus {
    * Properties of each of the units as `systemctl show --timestamp=unix` writes them, all of one unit from one moment; lists are left out.
    */
   async show(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
+    return this.#tried((connection) => Promise.all(units.map((unit) => propertiesOf(connection, unit, properties))));
+  }
+
+  /**
+   * As `show`, for units that are asked about every second, always with the same properties. A unit has hundreds of them, so only its state is read
+   * each time. The rest is read again when systemd signals a change.
+   */
+  async watch(units: readonly string[], properties: readonly string[]): Promise<Map<string, string>[] | undefined> {
     return this.#tried(async (connection) => {
-      const all = await Promise.all(
-        units.map((unit) =>
-          connection.call(`${ROOT}/unit/${escaped(unit)}`, "org.freedesktop.DBus.Properties", "GetAll", [""]),
-        ),
-      );
-      return all.map(([entries]) => {
-        const known = new Map(entries as readonly (readonly [string, DbusValue])[]);
-        return new Map(properties.flatMap((name) => written(name, known.get(name))));
-      });
+      const [listed] = await connection.call(ROOT, `${NAME}.Manager`, "ListUnitsByNames", [units]);
+      const states = new Map((listed as readonly (readonly string[])[]).map(([name, , , ...state]) => [name, state]));
+      const read = async (unit: string) => {
+        const [active, sub] = states.get(unit) ?? [];
+        const known = active === "active" ? await connection.unchanged.get(pathOf(unit)) : undefined;
+        if (known?.get("ActiveState") === "active" && known.get("SubState") === sub) return known;
+        const fresh = propertiesOf(connection, unit, properties);
+        // Before the answer, so that no signal after it is missed.
+        connection.unchanged.set(pathOf(unit), fresh);
+        return fresh;
+      };
+      return Promise.all(units.map(read));
     });
   }
 
@@ -85,7 +96,19 @@ export class SystemdBus {
   }
 }
 
+async function propertiesOf(
+  connection: Connection,
+  unit: string,
+  properties: readonly string[],
+): Promise<Map<string, string>> {
+  const [entries] = await connection.call(pathOf(unit), "org.freedesktop.DBus.Properties", "GetAll", [""]);
+  const known = new Map(entries as readonly (readonly [string, DbusValue])[]);
+  return new Map(properties.flatMap((name) => written(name, known.get(name))));
+}
+
 class Connection {
+  /** By object path: properties of units that systemd has signalled no change of. On its own socket it signals without being asked. */
+  readonly unchanged = new Map<string, Promise<Map<string, string>>>();
   readonly #socket: Socket;
   readonly #timeoutMs: number;
   readonly #waiting = new Map<number, PromiseWithResolvers<readonly DbusValue[]>>();
@@ -175,7 +198,9 @@ class Connection {
     return true;
   }
 
-  #settle({ type, replyTo, errorName, body }: DbusMessage): void {
+  #settle({ type, replyTo, path = "", member, errorName, body }: DbusMessage): void {
+    if (type === SIGNAL) this.unchanged.delete(path);
+    if (member === "Reloading" || member === "UnitFilesChanged") this.unchanged.clear();
     const answer = replyTo === undefined ? undefined : this.#waiting.get(replyTo);
     if (replyTo === undefined || answer === undefined) return;
     this.#waiting.delete(replyTo);
@@ -184,16 +209,10 @@ class Connection {
   }
 }
 
-/** The last part of a unit's object path. */
-function escaped(unit: string): string {
-  return [...Buffer.from(unit)]
-    .map((byte, i) => {
-      const letter = String.fromCharCode(byte);
-      return /[A-Za-z]/.test(letter) || (i > 0 && /[0-9]/.test(letter))
-        ? letter
-        : `_${byte.toString(16).padStart(2, "0")}`;
-    })
-    .join("");
+/** The object path of a unit. */
+function pathOf(unit: string): string {
+  const bytes = Buffer.from(unit).toString("latin1");
+  return `${ROOT}/unit/${bytes.replace(/^[0-9]|[^A-Za-z0-9]/g, (one) => `_${one.charCodeAt(0).toString(16).padStart(2, "0")}`)}`;
 }
 
 /** As `systemctl show` writes it; nothing for lists. */
