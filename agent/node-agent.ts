@@ -88,6 +88,7 @@ export class NodeAgent {
     await events.stop();
     await replication.close();
     await recoveryPoints.close();
+    await this.#parts.inventory.close();
     await this.#parts.media.close();
     await corosync.stop();
     keeper.close();
@@ -126,6 +127,11 @@ export class NodeAgent {
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.look(signal)),
+      every(TICK_MS, "inventory", () => this.#parts.inventory.look()),
+      every(TICK_MS, "lineage", async () => {
+        const isStopped = (name: string) => caches.resource(name)?.status?.state === "Stopped";
+        if (caches.continues() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
+      }),
       every(TRANSFER_MS, "transfer", () => replication.serve()),
     ];
   }

@@ -5,6 +5,7 @@ import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
 import { CorosyncSight } from "./corosync/index.ts";
 import { Fencing } from "./fencing/index.ts";
 import {
+  type GuestDriver,
   GuestHealth,
   GuestHold,
   Guests,
@@ -13,20 +14,22 @@ import {
   HostMemory,
   MachineSupport,
   NodeLoad,
+  remembered,
   SleepWatch,
 } from "./guests/index.ts";
 import { otherMembers } from "./ha/index.ts";
 import { Images } from "./images/index.ts";
+import { Inventory } from "./inventory/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
 import { RecoveryPoints } from "./recovery-points/index.ts";
-import { NodeReplication } from "./replication/index.ts";
+import { NodeReplication, type NodeReplicationOptions } from "./replication/index.ts";
 import { ShutdownWatch } from "./shutdown/index.ts";
 import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
-import { Storages } from "./storage/index.ts";
+import { type OpenStorage, Storages } from "./storage/index.ts";
 import { KeeperCare } from "./watchdog/index.ts";
 
 /** Functions of the LRM that the parts need. The LRM begins after them. */
@@ -54,6 +57,7 @@ export interface GuestParts {
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
+  readonly inventory: Pick<Inventory, "close" | "look" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "look">;
   readonly sleep: Pick<SleepWatch, "look">;
 }
@@ -91,9 +95,21 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   return { events, reset, caches, corosync, shutdown, keeper, qdevice };
 }
 
-function driverParts(options: NodeAgentOptions, { caches, events }: HostParts, onEvent: () => void) {
-  const { host, node, accelerator } = options;
-  const storages = new Storages({ host, node, cluster: () => caches.cluster() });
+/** What a simulated host has in place of its storages, its guests and its network for copies. */
+interface Replaced {
+  readonly storageDrivers?: Readonly<Record<string, OpenStorage>>;
+  readonly guestDrivers?: readonly GuestDriver[];
+  readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
+}
+
+function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: HostParts, onEvent: () => void) {
+  const { host, node, accelerator, storageDrivers, guestDrivers } = options;
+  const storages = new Storages({
+    host,
+    node,
+    cluster: () => caches.cluster(),
+    ...(storageDrivers && { drivers: storageDrivers }),
+  });
   const machines = new MachineSupport({ host, accelerator });
   const images = new Images({ ...options, guests: () => caches.guests(), hasObjects: () => caches.continues() });
   const media = new GuestMedia({ node, events, images, seeds: new Seeds({ ...options, events }) });
@@ -105,11 +121,13 @@ function driverParts(options: NodeAgentOptions, { caches, events }: HostParts, o
     ownerOfUnit: (unit) => caches.guestOfUnit(unit),
     otherNodes: () => caches.nodes().map(({ status }) => status?.machines),
     onEvent,
+    ...(guestDrivers && { drivers: guestDrivers }),
   });
   return { storages, machines, media, drivers, consoles: nodeConsoles(options, { caches, drivers, images }) };
 }
 
-function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, parts: HostParts): GuestParts {
+export function guestParts(given: PartsOptions & Replaced, parts: HostParts): GuestParts {
+  const { permit, renewedAt, onChange, replication: replicate = (of) => new NodeReplication(of), ...options } = given;
   const { client, clock, host, log, node, namespace } = options;
   const { caches, events } = parts;
   const { storages, media, drivers, ...others } = driverParts(options, parts, () => void guests.look().catch(() => {}));
@@ -117,24 +135,31 @@ function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, p
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const health = new GuestHealth({ namespace, clock, log, drivers, memory, isKeptRunning });
+  const inventory = new Inventory({
+    ...options,
+    caches,
+    storages,
+    members: () => otherMembers(parts.corosync.quorum, []).length,
+    isInUse: async (vmid) =>
+      (await remembered(host, namespace)).some((known) => known.vmid === vmid && guests.running(known.guest) !== false),
+  });
   const guests: GuestWatch = new GuestWatch({
     ...{ node, namespace, client, clock, log, drivers, memory, health },
     guests: () => caches.guests(),
+    runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     onFault: (regarding, { reason, message: note }) =>
       events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
     renewedAt,
     onChange,
   });
-  const replication = new NodeReplication({ ...options, caches, storages, drivers, guests });
-  const owner = new GuestOwner({
-    clock,
-    log,
-    host,
-    node,
-    namespace,
-    drivers,
-    memory,
-    storages,
+  const replication = replicate({
+    ...{ ...options, caches, storages, drivers, guests },
+    isAtRest: (guest) => owner.isAtRest(guest),
+    report: () => inventory.flush(),
+  });
+  const owner: GuestOwner = new GuestOwner({
+    ...{ clock, log, host, node, namespace, drivers, memory, storages, inventory },
+    holds: (guest, changes) => guests.holds(guest, changes),
     guest: (name) => {
       const guest = caches.guest(name);
       return guest === undefined ? undefined : guests.latest(guest);
@@ -149,22 +174,38 @@ function guestParts({ permit, renewedAt, onChange, ...options }: PartsOptions, p
     sendLast: (guest, signal) => replication.sendLast(guest, signal),
     claim: (name, target) => replication.claimForMove(name, target),
   });
-  const sleep = new SleepWatch({
-    clock,
-    log,
-    awakeMs: () => performance.now(),
-    hold: new GuestHold(host, namespace),
-    units: () =>
-      drivers.runningUnits(
-        namespace,
-        caches.guests().flatMap((guest) => guestProcess(guest, namespace) ?? []),
-      ),
-    renewedAt,
-  });
+  const sleep = sleepWatch(given, parts, drivers);
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  return { ...others, storages, drivers, media, health, load, guests, replication, owner, recoveryPoints, sleep };
+  return {
+    ...others,
+    storages,
+    drivers,
+    media,
+    health,
+    load,
+    guests,
+    replication,
+    owner,
+    inventory,
+    recoveryPoints,
+    sleep,
+  };
+}
+
+function sleepWatch(
+  { clock, host, log, namespace, renewedAt }: PartsOptions,
+  { caches }: HostParts,
+  drivers: Guests,
+): SleepWatch {
+  const processes = () => caches.guests().flatMap((guest) => guestProcess(guest, namespace) ?? []);
+  return new SleepWatch({
+    ...{ clock, log, renewedAt },
+    awakeMs: () => performance.now(),
+    hold: new GuestHold(host, namespace),
+    units: () => drivers.runningUnits(namespace, processes()),
+  });
 }
 
 function membershipParts(
@@ -187,7 +228,7 @@ function membershipParts(
 function reportParts(
   options: PartsOptions,
   parts: HostParts,
-  { storages, drivers, machines, load, guests, replication }: GuestParts,
+  { storages, drivers, machines, load, guests, replication, inventory }: GuestParts,
 ) {
   const { client, clock, host, log, mode, node, namespace, release } = options;
   const { caches, corosync, keeper, qdevice, events, reset } = parts;
@@ -243,6 +284,7 @@ function reportParts(
     usage: () => load.usage,
     confinement: () => drivers.confinement,
     machines: () => machines.offer,
+    storages: () => inventory.storages,
     found,
     fencing: () => fencing.status,
     qdevice: () => qdevice.state,

@@ -46,7 +46,31 @@ spec:
             spec:
               title: DiskInventorySpec
               type: object
-              description: Has no settings.
+              description: What the agent is to remove.
+              properties:
+                remove:
+                  type: array
+                  maxItems: 256
+                  x-kubernetes-list-type: atomic
+                  description: >-
+                    Guests whose disks, copies and branches on this node are destroyed, as soon as no Guest has their vmid. Written by kubectl quorate
+                    remove. Default none.
+                  items:
+                    title: DiskRemoval
+                    type: object
+                    required: [vmid]
+                    description: One guest.
+                    properties:
+                      vmid:
+                        type: integer
+                        format: int32
+                        minimum: 1
+                        maximum: 999999999
+                        description: Its number.
+                      uid:
+                        type: string
+                        maxLength: 64
+                        description: "The uid that its volumes record. Default: only volumes that record none."
             status:
               title: DiskInventoryStatus
               type: object

@@ -288,6 +288,14 @@ spec:
                       message: not a whole number of bytes in a second, at least 100k; write it as in 50M
                     - rule: "!self.matches('^[0-9]+([kMGTP]|[KMGTP]i)?$') || !isQuantity(self) || !quantity(self).isGreaterThan(quantity('1T'))"
                       message: more than any network carries; write at most 1T, or leave it out for no limit
+                intervalSeconds:
+                  type: integer
+                  format: int32
+                  minimum: 5
+                  maximum: 3600
+                  description: >-
+                    Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy still counts as current.
+                    The status is written once a minute. Default: none, so the schedule counts.
                 suspend:
                   type: boolean
                   default: false

@@ -3420,6 +3420,11 @@ export interface ReplicationJobSpec {
    */
   bandwidth?: string;
   /**
+   * Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy
+   * still counts as current. The status is written once a minute. Default: none, so the schedule counts.
+   */
+  intervalSeconds?: number;
+  /**
    * Do not run by schedule. Default false. A run that is under way is finished.
    */
   suspend: boolean;
@@ -3783,6 +3788,11 @@ export interface ReplicationPolicySpec {
    */
   bandwidth?: string;
   /**
+   * Seconds from one run to the next, in place of the schedule. A run is skipped when nothing was written, and the copy
+   * still counts as current. The status is written once a minute. Default: none, so the schedule counts.
+   */
+  intervalSeconds?: number;
+  /**
    * Do not run by schedule. Default false. A run that is under way is finished.
    */
   suspend: boolean;
@@ -4030,7 +4040,7 @@ export interface DiskInventory {
   apiVersion: "quorate.dev/v1alpha1";
   kind: "DiskInventory";
   /**
-   * Has no settings.
+   * What the agent is to remove.
    */
   spec: DiskInventorySpec;
   /**
@@ -4042,9 +4052,29 @@ export interface DiskInventory {
 }
 
 /**
- * Has no settings.
+ * What the agent is to remove.
  */
-export interface DiskInventorySpec {}
+export interface DiskInventorySpec {
+  /**
+   * Guests whose disks, copies and branches on this node are destroyed, as soon as no Guest has their vmid. Written by
+   * kubectl quorate remove. Default none.
+   */
+  remove?: DiskRemoval[];
+}
+
+/**
+ * One guest.
+ */
+export interface DiskRemoval {
+  /**
+   * Its number.
+   */
+  vmid: number;
+  /**
+   * The uid that its volumes record. Default: only volumes that record none.
+   */
+  uid?: string;
+}
 
 /**
  * What the node holds. Written by its agent: at once when a disk changes its role or a node is lost, and at most once

@@ -160,6 +160,7 @@ const REASONS = {
     "ServerNotStarted",
     "SigningRefused",
     "StaleData",
+    "WrongData",
     "StartFailed",
     "StopFailed",
     "StorageFailed",

@@ -115,6 +115,8 @@ export interface JobReport {
   readonly sourceNodeName: string | undefined;
   readonly targetNodeName: string;
   readonly schedule: string;
+  /** In place of the schedule. */
+  readonly intervalSeconds: number | undefined;
   readonly state: string | undefined;
   /** Of the data that the target has. Missing: it has none. */
   readonly lastSyncTime: string | undefined;
@@ -305,6 +307,7 @@ export function jobReports({ jobs }: ClusterView): JobReport[] {
       sourceNodeName: status?.sourceNodeName,
       targetNodeName: status?.targetNodeName ?? spec.targetNodeName,
       schedule: spec.schedule,
+      intervalSeconds: spec.intervalSeconds,
       state: status?.state,
       lastSyncTime: status?.lastSyncTime,
       fresh: holds(job, "Fresh"),

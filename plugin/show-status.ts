@@ -135,7 +135,7 @@ export function jobTable(jobs: readonly JobReport[], nowMs: number, { colours, w
     job.guestName,
     job.sourceNodeName ?? "",
     job.targetNodeName,
-    job.schedule,
+    job.intervalSeconds === undefined ? job.schedule : `every ${job.intervalSeconds}s`,
     dataAge(job, nowMs, colours),
     until(job.nextSyncTime, nowMs) ?? "",
     { text: job.state ?? "", paint: paintOfState(job.state ?? "", colours) },

@@ -18,6 +18,8 @@ import {
   type HAResource,
   type HARule,
   MANAGERS,
+  REPLICATION_JOBS,
+  REPLICATION_POLICIES,
 } from "../crds/index.ts";
 import {
   applyStatus,
@@ -29,6 +31,16 @@ import {
   SECRETS,
   type Written,
 } from "../kube/index.ts";
+import {
+  hasDisks,
+  jobName,
+  jobSpec,
+  POLICY_LABEL,
+  policySpec,
+  STORAGES,
+  vmidOf,
+  volumeSpecs,
+} from "./disks/objects.ts";
 import { addressOf } from "./host/node.ts";
 import { DEFAULT_DEFINED, type Scenario, type ScenarioService, type Want } from "./scenario.ts";
 
@@ -74,15 +86,16 @@ export function declaredService(scenario: Scenario, id: string, service: Scenari
     startDelaySeconds: 0,
     resources: { cpu, memory: `${memory}` },
     service: { unit: `${id}.service` },
+    ...(service.volumes > 0 && { volumes: volumeSpecs(service) }),
   };
   const labels = labelsBy(scenario.rules, (rule) => ((rule.guests as string[]).includes(id) ? "yes" : undefined));
-  return [declare(GUESTS, id, guest, labels), declare(HA_RESOURCES, id, resourceSpec(service))];
-}
-
-/** Guests are often called by their number, such as vm:100. */
-function vmidOf(id: string): number | undefined {
-  const vmid = Number(/\d+$/.exec(id)?.[0]);
-  return vmid >= 100 ? vmid : undefined;
+  const { jobs, policy } = service;
+  return [
+    declare(GUESTS, id, guest, { ...labels, ...(policy && { [POLICY_LABEL]: id }) }),
+    declare(HA_RESOURCES, id, resourceSpec(service)),
+    ...Object.entries(jobs).map(([to, job]) => declare(REPLICATION_JOBS, jobName(id, to), jobSpec(id, to, job))),
+    ...(policy === undefined ? [] : [declare(REPLICATION_POLICIES, id, policySpec(id, policy))]),
+  ];
 }
 
 function resourceSpec(service: ScenarioService): Spec<HAResource> {
@@ -94,6 +107,7 @@ function resourceSpec(service: ScenarioService): Spec<HAResource> {
     recoveryPriority: service.priority,
     failback: service.failback ? "Automatic" : "Never",
     stopTimeoutSeconds: 60,
+    ...(service.max_data_age !== undefined && { maxDataAgeSeconds: service.max_data_age }),
   };
 }
 
@@ -104,7 +118,8 @@ export const STATES = {
   ignored: "Ignored",
 } as const satisfies Record<Want, string>;
 
-function clusterSpec({ cluster, policy }: Scenario): Spec<Cluster> {
+function clusterSpec(scenario: Scenario): Spec<Cluster> {
+  const { cluster, policy } = scenario;
   const { scheduler, placeOnStart, autoRebalance, onShutdown, isolation } = policy;
   return {
     links: [{ number: 0, priority: 1, network: "10.0.0.0/16" }],
@@ -122,6 +137,7 @@ function clusterSpec({ cluster, policy }: Scenario): Spec<Cluster> {
           },
         }
       : {}),
+    ...(hasDisks(scenario) && { storages: STORAGES }),
     guestIds: { lower: 100, upper: 1_000_000 },
     recoveryPoints: { maxAgeDays: 14, maxPoolPercent: 10 },
     replication: { maxParallelRuns: 4 },

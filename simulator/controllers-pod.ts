@@ -22,6 +22,7 @@ export interface PodParts {
   readonly name: string;
   readonly onLeading: (pod: ControllersPod, leads: boolean) => void;
   readonly seams: Seams;
+  readonly hasDisks: boolean;
 }
 
 /** A replica of the controllers, as `controllers/main.ts` runs it. It is started again when it dies. */
@@ -46,7 +47,7 @@ export class ControllersPod {
 
   start(): void {
     if (this.#process !== undefined) return;
-    const { time, api, log, random, releaseNamespace, name, seams } = this.#parts;
+    const { time, api, log, random, releaseNamespace, name, seams, hasDisks } = this.#parts;
     const process = new Process(time, time.now - 1_000);
     this.#process = process;
     this.life += 1;
@@ -60,7 +61,7 @@ export class ControllersPod {
       ...parts,
       client: seams.controllers?.(client) ?? client,
       randomBytes: seams.randomBytes?.() ?? randomBytes,
-      only: ["membership", "guests", "ha", "replication"],
+      only: ["membership", "guests", "ha", "replication", ...(hasDisks ? (["policies", "storages"] as const) : [])],
     });
     this.#forget = () => {
       void election.stop();

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFECTS } from "./defects.ts";
+import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { type Op, parseScenario } from "./scenario.ts";
 import { simulate } from "./testing/thread.ts";
 
@@ -159,6 +160,8 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
 };
 
 for (const [name, { summary }] of Object.entries(DEFECTS)) {
+  // Their histories are in disks/disks.test.ts.
+  if (name in DATA_DEFECTS) continue;
   test(`${summary}: seen when it is planted, and only then`, async () => {
     const shown = HISTORIES[name];
     assert.ok(shown, `no history shows ${name}`);

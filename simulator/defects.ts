@@ -6,6 +6,7 @@ import { CLUSTER_NODES, CRM_HOLDER, HA_RESOURCES, type HAResource, nodeOfLease }
 import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { type Change, changed, withReport } from "./defect-objects.ts";
+import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { RESTORED_DEFECTS } from "./safety-defects.ts";
 import { type Seams, through } from "./seams.ts";
 import type { Defect, Stage } from "./stage.ts";
@@ -123,6 +124,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
     plant: controllersSee(CLUSTER_NODES, ({ spec, status }) => ({ status: { ...status, votes: spec.votes } })),
   },
   ...RESTORED_DEFECTS,
+  ...DATA_DEFECTS,
 };
 
 const NONE: Defect = { summary: "nothing is broken", plant: () => ({}) };

@@ -13,6 +13,7 @@
  * - decision.livelock: processes react to each other's writes for ever, see livelock.ts. The world ends with it.
  * - reset.needless: a host that had its Lease and reached the API server all the time, see needless-reset.ts.
  * - late-fence: a proof that could be complete is not, see late-fence.ts.
+ * - data.*: see disks/data-rules.ts.
  *
  * What is decided is read from the store itself, as it is at that moment.
  *
@@ -89,6 +90,17 @@ const HARMLESS = new Set([
   "watches.break",
   "watchdog.gone",
   "cluster.adopt",
+  "pool.lose",
+  "pool.fill",
+  "pool.suspend",
+  "pool.mend",
+  "transfer.link",
+  "job.run",
+  "job.add",
+  "job.delete",
+  "policy.delete",
+  "policy.unselect",
+  "service.consent",
   ...ADMINISTRATION,
 ]);
 
@@ -106,6 +118,8 @@ export interface WatchedParts {
   runs(node: string): boolean;
   /** The boot that a host lives in. */
   bootOf(node: string): string;
+  /** Why a guest cannot run for lack of data. */
+  lacksData(id: string): string | undefined;
 }
 
 export class Invariants {
@@ -155,7 +169,7 @@ export class Invariants {
     const { api, bootOf } = this.#parts;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(node) });
     const holder = lease === undefined ? "" : leaseHolder(lease);
-    if (holder !== `${node}/${bootOf(node)}`) this.#violated("guest.started-without-lease", id, { node, holder });
+    if (holder !== `${node}/${bootOf(node)}`) this.violated("guest.started-without-lease", id, { node, holder });
   }
 
   /** Something was written. */
@@ -168,7 +182,7 @@ export class Invariants {
     const { metadata, spec, status } = after as HAResource;
     const tried = status?.attempts?.triedNodeNames ?? [];
     if (status?.state === "Error" || tried.length <= spec.maxRelocations) return;
-    this.#violated("start.too-often", metadata.name, { tried, allowed: spec.maxRelocations });
+    this.violated("start.too-often", metadata.name, { tried, allowed: spec.maxRelocations });
   }
 
   #nodeWritten(before: ClusterNode | undefined, after: ClusterNode): void {
@@ -176,7 +190,7 @@ export class Invariants {
     if (decided(after) === decided(before)) return;
     const failed = checkFence(after)?.steps.filter(({ holds }) => !holds) ?? [];
     if (failed.length > 0)
-      this.#violated("fence.not-proven", after.metadata.name, { steps: failed.map(({ says }) => says) });
+      this.violated("fence.not-proven", after.metadata.name, { steps: failed.map(({ says }) => says) });
   }
 
   /** A boot that was fenced while guests ran there never holds its Lease again. */
@@ -185,7 +199,7 @@ export class Invariants {
     const { guests, bootOf } = this.#parts;
     if (after === CRM_HOLDER && before === `${node}/${bootOf(node)}` && guests.runningOn(node).size > 0)
       this.#fenced.add(before);
-    if (after !== before && this.#fenced.has(after)) this.#violated("lease.held-again", after, {});
+    if (after !== before && this.#fenced.has(after)) this.violated("lease.held-again", after, {});
   }
 
   afterEvent(): void {
@@ -193,7 +207,7 @@ export class Invariants {
     if (guests.onSeveral.size === 0) return;
     for (const id of guests.onSeveral) {
       const nodes = guests.nodesOf(id).filter(runs);
-      if (nodes.length > 1) this.#violated("guest.runs-twice", id, { nodes });
+      if (nodes.length > 1) this.violated("guest.runs-twice", id, { nodes });
     }
   }
 
@@ -217,12 +231,12 @@ export class Invariants {
     this.settling();
     for (const { metadata, status } of this.#wanted()) {
       const { name: id } = metadata;
-      if (this.#wasUp.has(id)) continue;
+      if (this.#wasUp.has(id) || this.#parts.lacksData(id) !== undefined) continue;
       const { state = "none", nodeName: node } = status ?? {};
       const shown = { state, node, nodes: this.#parts.guests.nodesOf(id) };
       const because = this.#hasRoom(id) ? {} : { because: "its rules leave it no node as the others are placed" };
-      if (state !== "Error") this.#violated("guest.not-running", id, { ...shown, ...because });
-      else if (!this.#failed.has(id)) this.#violated("guest.in-error", id, {});
+      if (state !== "Error") this.violated("guest.not-running", id, { ...shown, ...because });
+      else if (!this.#failed.has(id)) this.violated("guest.in-error", id, {});
     }
   }
 
@@ -260,8 +274,8 @@ export class Invariants {
 
   #look(event: SimEvent): void {
     const id = event.subject ?? "";
-    if (FENCES.has(event.kind) && !this.#mayFence) this.#violated("fence.without-cause", id, { by: event.kind });
-    if (event.kind === "service.skipped") this.#violated("decision.failed", id, { error: event.error });
+    if (FENCES.has(event.kind) && !this.#mayFence) this.violated("fence.without-cause", id, { by: event.kind });
+    if (event.kind === "service.skipped") this.violated("decision.failed", id, { error: event.error });
     if (FAILURES.has(event.kind)) this.#failed.add(id);
     const resource = this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: id });
     if (!resource) return;
@@ -273,11 +287,11 @@ export class Invariants {
   #countFailure(here: string, id: string, allowed: number, node: string | undefined): void {
     const failed = (this.#failedHere.get(here) ?? 0) + 1;
     this.#failedHere.set(here, failed);
-    if (failed > allowed) this.#violated("start.too-often", id, { node, failed, allowed });
+    if (failed > allowed) this.violated("start.too-often", id, { node, failed, allowed });
   }
 
   /** Once for the same guest and place. */
-  #violated(kind: string, subject: string, shown: Readonly<Record<string, unknown>>): void {
+  violated(kind: string, subject: string, shown: Readonly<Record<string, unknown>>): void {
     const key = `${kind} ${subject} ${String(shown.nodes ?? shown.node ?? "")}`;
     if (this.#seen.has(key)) return;
     this.#seen.add(key);

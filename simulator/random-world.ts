@@ -12,6 +12,7 @@ export interface World {
     readonly token_milliseconds: number;
     readonly watchdog_seconds: number;
     readonly qdevice: boolean;
+    readonly transfer_network?: boolean;
   };
   readonly nodes: readonly string[];
   /** Node -> its rack, which is a label. */
@@ -208,6 +209,9 @@ const COMMANDS = new Set([
   "node.shutdown",
   "fence.device",
   "cluster.adopt",
+  "job.run",
+  "job.add",
+  "service.consent",
   "delay",
   "repair",
 ]);

@@ -20,6 +20,14 @@ export interface FailureModel {
   readonly panics_after?: number;
 }
 
+/** The settings of a ReplicationJob, or with `count` of a ReplicationPolicy. */
+export interface ScenarioJob {
+  readonly schedule?: string;
+  /** Seconds. */
+  readonly interval?: number;
+  readonly count?: number;
+}
+
 export interface ScenarioService {
   readonly node: string;
   readonly want: Want;
@@ -31,6 +39,15 @@ export interface ScenarioService {
   readonly priority: number;
   readonly lock?: string;
   readonly failure_model?: FailureModel;
+  /** How many local disks it has [0]. Its name must end with its vmid then. */
+  readonly volumes: number;
+  /** Seconds between two records on them [1]. */
+  readonly writes_every: number;
+  /** HAResource.spec.maxDataAgeSeconds. */
+  readonly max_data_age?: number;
+  /** By their target. */
+  readonly jobs: Readonly<Record<string, ScenarioJob>>;
+  readonly policy?: ScenarioJob;
 }
 
 export interface ScenarioNode {
@@ -78,6 +95,8 @@ export interface Scenario {
     readonly tokenMilliseconds: number;
     readonly watchdogTimeoutSeconds: number;
     readonly qdevice: boolean;
+    /** Copies take the network of the API server, and not the links of corosync. */
+    readonly transferNetwork: boolean;
   };
   readonly batches: readonly { readonly at: number; readonly ops: readonly Op[] }[];
   readonly endTime: number;
@@ -174,6 +193,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       tokenMilliseconds: number(cluster.token_milliseconds, 3000),
       watchdogTimeoutSeconds: number(cluster.watchdog_seconds, 10),
       qdevice: cluster.qdevice === true,
+      transferNetwork: cluster.transfer_network === true,
     },
     batches: steps.flatMap((ops, i) => {
       const at = times[i];
@@ -222,6 +242,11 @@ export function parseService(service: Json): ScenarioService {
     max_relocate: number(service.max_relocate, 1),
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",
     priority: number(service.priority, 0),
+    volumes: number(service.volumes, 0),
+    writes_every: number(service.writes_every, 1),
+    jobs: mapValues(object(service.jobs), (job) => job),
+    ...(isObject(service.policy) ? { policy: service.policy } : {}),
+    ...(typeof service.max_data_age === "number" ? { max_data_age: service.max_data_age } : {}),
     ...(typeof service.group === "string" ? { group: service.group } : {}),
     ...(typeof service.lock === "string" ? { lock: service.lock } : {}),
     ...(isObject(service.failure_model) ? { failure_model: service.failure_model as unknown as FailureModel } : {}),

@@ -7,7 +7,7 @@ import { classify, QuorateError } from "../lib/errors.ts";
 import { DEFECTS, defectNamed } from "./defects.ts";
 import { type Found, type Progress, type SearchResult, search } from "./search.ts";
 
-const USAGE = `usage: quorate search [--faults N] [--seed S] [--break RULE] [--out DIR]
+const USAGE = `usage: quorate search [--faults N] [--seed S] [--disks] [--break RULE] [--out DIR]
 
 Plays random histories of faults and commands on the real decisions, in virtual time, and looks after each step whether what must hold
 does: no guest runs twice or starts without its node's lease, every wanted guest runs again in the end, no start is tried more often than
@@ -15,6 +15,7 @@ allowed, and nobody is fenced because API server, agents or controllers failed.
 
   --faults N    how many faults [10000]
   --seed S      which random numbers, a whole number; the same seed gives the same worlds [1]
+  --disks       guests have local disks and jobs, pools fail, and the rules on data must hold too
   --break RULE  plants a known defect, which the search has to find; "list" shows all
   --out DIR     where a violation is written as a scenario for quorate simulate [.]
 
@@ -27,6 +28,7 @@ const PROGRESS_EVERY = 5000;
 interface Wish {
   readonly faults: number;
   readonly seed: number;
+  readonly disks: boolean;
   readonly defect: string | undefined;
   readonly out: string;
 }
@@ -39,6 +41,7 @@ export async function main(args: string[]): Promise<void> {
     const result = await search({
       seed: wish.seed,
       faults: wish.faults,
+      disks: wish.disks,
       ...(wish.defect === undefined ? {} : { defect: wish.defect }),
       onProgress: printer(from),
     });
@@ -60,6 +63,7 @@ function parse(args: string[]): Wish | undefined {
     options: {
       faults: { type: "string", default: "10000" },
       seed: { type: "string", default: "1" },
+      disks: { type: "boolean", default: false },
       break: { type: "string" },
       out: { type: "string", default: "." },
       help: { type: "boolean", short: "h" },
@@ -74,6 +78,7 @@ function parse(args: string[]): Wish | undefined {
   return {
     faults: whole("faults", values.faults, 1),
     seed: whole("seed", values.seed, 0),
+    disks: values.disks,
     defect: values.break,
     out: values.out,
   };

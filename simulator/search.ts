@@ -2,6 +2,7 @@
  * The fault search. It plays random worlds until enough faults have happened, or until an invariant fails. A failing world is reduced to a small
  * one. World `i` of a seed is always the same.
  */
+import { randomDiskWorld } from "./disks/random-disks.ts";
 import { Random } from "./random.ts";
 import { isFault, randomWorld, scenarioFile, scenarioOf, type World } from "./random-world.ts";
 import type { SimEvent } from "./recorder.ts";
@@ -15,6 +16,8 @@ export interface SearchOptions {
   readonly faults: number;
   /** A name of DEFECTS. */
   readonly defect?: string;
+  /** The guests have local disks. */
+  readonly disks?: boolean;
   /** After each world. */
   readonly onProgress?: (progress: Progress) => void;
 }
@@ -45,10 +48,16 @@ export interface Found {
   readonly scenario: Record<string, unknown>;
 }
 
-export async function search({ seed, faults: wanted, defect, onProgress }: SearchOptions): Promise<SearchResult> {
+export async function search({
+  seed,
+  faults: wanted,
+  defect,
+  disks,
+  onProgress,
+}: SearchOptions): Promise<SearchResult> {
   let faults = 0;
   for (let index = 0; ; index += 1) {
-    const world = worldOf(seed, index, defect);
+    const world = worldOf(seed, index, defect, disks);
     const violation = await firstViolation(world);
     faults += countFaults(world);
     const progress = { faults, worlds: index + 1 };
@@ -59,8 +68,8 @@ export async function search({ seed, faults: wanted, defect, onProgress }: Searc
   }
 }
 
-export function worldOf(seed: number, index: number, defect?: string): World {
-  return randomWorld(new Random(seed, index), defect);
+export function worldOf(seed: number, index: number, defect?: string, disks = false): World {
+  return (disks ? randomDiskWorld : randomWorld)(new Random(seed, index), defect);
 }
 
 export function countFaults(world: World): number {

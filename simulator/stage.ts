@@ -3,6 +3,7 @@ import type { Clock } from "../lib/clock.ts";
 import type { MemoryApi } from "./api/memory-api.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
+import type { Disks } from "./disks/disks.ts";
 import type { Guests } from "./guests.ts";
 import type { FenceDevices } from "./host/fence-device.ts";
 import type { SimulatedNode } from "./host/node.ts";
@@ -31,6 +32,7 @@ export interface Stage {
   readonly network: Network;
   readonly corosync: Corosync;
   readonly guests: Guests;
+  readonly disks: Disks;
   /** What guests use now, where that is not what all do. */
   readonly usage: Map<string, Usage>;
   /** In the order of their names. */

@@ -15,6 +15,10 @@ import { ControllersPod } from "./controllers-pod.ts";
 import { Corosync } from "./corosync.ts";
 import { type CrmWriteName, crmWriteOf } from "./crm-writes.ts";
 import { defectNamed } from "./defects.ts";
+import { DataRules } from "./disks/data-rules.ts";
+import { Disks } from "./disks/disks.ts";
+import { hasDisks } from "./disks/objects.ts";
+import { operateOnDisks } from "./disks/operations.ts";
 import { befall } from "./faults.ts";
 import { Guests } from "./guests.ts";
 import { FenceDevices } from "./host/fence-device.ts";
@@ -44,6 +48,7 @@ const SETTLING = [20, 15, 10, 5];
 /** Seconds after the last fault: the first repair is done by then. */
 const WELL_AFTER = 25;
 const LOOK_AGAIN_MS = 5_000;
+const WRITE_MS = 1_000;
 
 export class World implements Stage {
   readonly scenario: Scenario;
@@ -59,6 +64,7 @@ export class World implements Stage {
   readonly ports = new Ports(this.network, this.time);
   readonly corosync: Corosync;
   readonly guests: Guests;
+  readonly disks: Disks;
   /** What guests use now, where that is not what all do. */
   readonly usage: Map<string, Usage>;
   /** In the order of their names. */
@@ -76,6 +82,7 @@ export class World implements Stage {
   crashAfter: (Crash & { readonly effect: string }) | undefined;
   readonly seams: Seams;
   readonly #invariants: Invariants;
+  readonly #dataRules: DataRules;
   readonly #lateFence: LateFence;
   readonly #needlessReset: NeedlessReset;
   readonly #livelock = new Livelock();
@@ -85,6 +92,16 @@ export class World implements Stage {
     this.random = new Random(scenario.seed);
     this.usage = new Map(Object.entries(scenario.measured));
     this.guests = new Guests(scenario, () => this.time.now);
+    this.disks = new Disks({
+      scenario,
+      time: this.time,
+      guests: this.guests,
+      isFrozen: (node) => this.host(node).isFrozen,
+      linked: (...ends) =>
+        scenario.cluster.transferNetwork
+          ? ends.every((end) => !this.host(end).link.state.cut)
+          : this.network.reaches(...ends),
+    });
     this.corosync = new Corosync(this.time, this.network, () => undefined);
     this.api = new MemoryApi(this.clock, {
       random: () => this.random.between(0, 1),
@@ -100,7 +117,10 @@ export class World implements Stage {
       now: () => this.time.now / 1000,
       runs: (node) => this.nodes.get(node)?.isFrozen === false,
       bootOf: (node) => this.nodes.get(node)?.bootId ?? "",
+      lacksData: (id) => this.#dataRules.excuse(id),
     });
+    this.#dataRules = new DataRules(this, (...violation) => this.#invariants.violated(...violation));
+    this.disks.observer = this.#dataRules;
     this.#lateFence = new LateFence(this);
     this.#needlessReset = new NeedlessReset(this);
     this.seams = defectNamed(scenario.defect).plant(this);
@@ -159,6 +179,7 @@ export class World implements Stage {
     }
     for (const [name, { power }] of Object.entries(nodes)) if (power) this.powerOn(name);
     for (const pod of this.pods) pod.start();
+    if (hasDisks(this.scenario)) this.#write();
     await this.time.runUntil(endTime * 1000, () => {
       this.#invariants.afterEvent();
       this.#lateFence.look();
@@ -220,7 +241,14 @@ export class World implements Stage {
     this.env("inject", { class: "input", cmd: op });
     this.#invariants.injected(op);
     this.#lateFence.injected();
-    if (!administer(op, this) && !mishap(op, this)) befall(op, this);
+    if (!administer(op, this) && !mishap(op, this) && !operateOnDisks(op, this)) befall(op, this);
+    this.#dataRules.look();
+  }
+
+  #write(): void {
+    this.disks.tick();
+    this.#dataRules.look();
+    this.time.after(WRITE_MS, () => this.#write());
   }
 
   #written(write: StoreWrite): void {
@@ -285,6 +313,7 @@ export class World implements Stage {
       releaseNamespace,
       name,
       seams: this.seams,
+      hasDisks: hasDisks(this.scenario),
       onLeading: (_pod, leads) => {
         const change = leads ? { from: "standby", to: "leader" } : { from: "leader", to: "standby" };
         this.recorder.add(now(), { actor: "coordinator", class: "role", kind: "role.state", ...change });
@@ -330,6 +359,7 @@ export class World implements Stage {
   #down(node: SimulatedNode, kind: "reboot" | "power-off"): void {
     this.time.after(POWER_OFF_MS, () => {
       if (!node.goesDown) return;
+      this.#dataRules.goesDown(node.name);
       this.env("inject", { cmd: { op: "node.power", node: node.name, on: false }, cause: kind });
       node.powerOff();
       this.corosync.settle();

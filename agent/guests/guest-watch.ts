@@ -1,6 +1,7 @@
 import {
   agentManager,
   conditionOf,
+  currentRun,
   findCondition,
   GUESTS,
   type Guest,
@@ -38,6 +39,8 @@ export interface GuestWatchOptions {
   readonly renewedAt: () => number | undefined;
   /** A guest appeared on this host, or went. */
   readonly onChange: () => void;
+  /** The highest run that a disk of the guest records on this host [0]. */
+  readonly runOnDisks?: (guest: Guest) => number;
   /** A guest has a fault that it did not have before. */
   readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
@@ -64,6 +67,8 @@ export class GuestWatch {
   #written = new Map<string, string>();
   /** Guests that are being started, and since when. `endedAt`: the start is over, and the next answer of the host decides. */
   readonly #expected = new Map<string, { since: string; endedAt?: number }>();
+  /** Guests whose next process belongs to the run that `intend` has begun. */
+  readonly #intended = new Set<string>();
   /** The Guests as this agent wrote them last. */
   readonly #own = new Map<string, { guest: Guest; at: number }>();
   #looking: Promise<void> | undefined;
@@ -127,9 +132,10 @@ export class GuestWatch {
 
   /**
    * Writes before a start that the guest runs here from now on, and with which volumes. Fails if the Guest object has been replaced.
+   * @returns the number of the run that begins; undefined for a guest without volumes
    * @throws StartRefused IntentNotWritten
    */
-  async intend(guest: Guest): Promise<void> {
+  async intend(guest: Guest): Promise<number | undefined> {
     const { node, clock, memory } = this.#options;
     const { name } = guest.metadata;
     const wall = rfc3339(clock.wallMs());
@@ -138,16 +144,48 @@ export class GuestWatch {
         ...(await this.#status(guest, this.#states.get(name), wall)),
         lastNodeName: node,
         startTime: wall,
+        ...(volumesOf(guest).length > 0 && { run: { number: this.#nextRun(guest), startTime: wall } }),
         ...volumesAtStart(await memory.complete(guest, false)),
       };
       await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+      this.#intended.add(name);
       await memory.keep({ ...guest, status: { ...guest.status, ...status } });
+      return status.run?.number;
     } catch (error) {
       const { message } = classify(error);
       throw new StartRefused("IntentNotWritten", `Guest "${name}": its start can't be recorded: ${message}`, {
         cause: error,
       });
     }
+  }
+
+  /**
+   * Writes that the newest data of a stopped guest are on this node. Fails if the Guest has changed.
+   * @param changes its disks are about to be changed, so that its copies are no longer current
+   * @returns the number of its run
+   */
+  async holds(guest: Guest, changes: boolean): Promise<number | undefined> {
+    const { node, clock } = this.#options;
+    const before = await this.#status(guest, "Stopped", rfc3339(clock.wallMs()));
+    const run = changes ? { run: runOf(this.#nextRun(guest), before.startTime) } : {};
+    const status = { ...before, lastNodeName: node, ...run };
+    await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
+    return status.run?.number;
+  }
+
+  #nextRun(guest: Guest): number {
+    return Math.max(guest.status?.run?.number ?? 0, this.#options.runOnDisks?.(guest) ?? 0) + 1;
+  }
+
+  /** A guest gets a new run if nobody has counted its last start: by hand, by an earlier release, or in a status that was lost. */
+  #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
+    const { node, runOnDisks } = this.#options;
+    const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
+    if (volumes.length === 0 || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
+    const number = currentRun(guest) ?? 0;
+    const isUncounted = running && state === "Stopped" && !this.#intended.has(guest.metadata.name);
+    const isValid = number > 0 && number >= (runOnDisks?.(guest) ?? 0) && lastNodeName === node && !isUncounted;
+    return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
   }
 
   /** Guests of this cluster that have a process on this host. */
@@ -201,6 +239,7 @@ export class GuestWatch {
     this.#askedAt = askedAt;
     for (const [name, { endedAt }] of this.#expected)
       if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
+    for (const name of this.#intended) if (!this.listed().has(name)) this.#intended.delete(name);
     if ([...states].join() !== before) onChange();
   }
 
@@ -226,7 +265,9 @@ export class GuestWatch {
       const isWritten = this.#written.get(guest.metadata.name) === text && guest.status?.state !== undefined;
       if (isWritten && !this.#wasWithdrawn(guest)) continue;
       try {
-        await this.#write(guest, status);
+        // A run is counted once, whoever else writes the Guest meanwhile.
+        const isCounted = status.run?.number !== guest.status?.run?.number;
+        await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
         this.#written.set(guest.metadata.name, text);
         const fault = newFault(guest, status);
         if (fault !== undefined) this.#options.onFault?.(guest, fault);
@@ -275,6 +316,7 @@ export class GuestWatch {
       lastNodeName: running ? this.#options.node : (guest.status?.lastNodeName ?? this.#options.node),
       // The start time of that run. A node that takes the guest over sees from it whether the guest ran elsewhere in the meantime.
       ...(startedAt === undefined ? {} : { startTime: startedAt }),
+      ...this.#run(guest, running, startedAt),
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),
       ...addresses,
@@ -293,6 +335,10 @@ export class GuestWatch {
     const written = await executeApply(client, applyStatus(GUESTS, { metadata, status }, agentManager(node)));
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
   }
+}
+
+function runOf(number: number, startTime: string | undefined): NonNullable<GuestStatus["run"]> {
+  return { number, ...(startTime !== undefined && { startTime }) };
 }
 
 /**

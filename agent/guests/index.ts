@@ -8,6 +8,7 @@ export type {
   GuestStatus,
   LetGo,
   Media,
+  StartOptions,
   Suspects,
 } from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";

@@ -38,7 +38,7 @@ export function guestsHere(
     )
       continue;
     if (status.nodeName !== node && status.targetNodeName !== node) continue;
-    const { uid, targetNodeName: target, timeoutSeconds } = status.command;
+    const { uid, targetNodeName: target, timeoutSeconds, data } = status.command;
     const lock = objects.get(name)?.status?.lock;
     guests[name] = {
       state: status.state,
@@ -47,6 +47,7 @@ export function guestsHere(
       command: {
         uid,
         ...(target === undefined ? {} : { target }),
+        ...(data === undefined ? {} : { data }),
         ...(timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: timeoutSeconds }),
       },
       maxRestarts: resource.spec.maxRestarts,

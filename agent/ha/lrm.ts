@@ -375,7 +375,7 @@ export class Lrm {
         await this.#expire(effect.why);
         return false;
       case "start":
-        work.begin(effect.guest, effect.uid, { action: "start" });
+        work.begin(effect.guest, effect.uid, { action: "start", data: effect.data });
         return false;
       case "stop":
         work.begin(effect.guest, effect.uid, {

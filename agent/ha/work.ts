@@ -1,3 +1,4 @@
+import type { ChosenData } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -11,7 +12,7 @@ import type { LrmWork, Outcome } from "./step/index.ts";
  */
 export interface GuestOperations {
   /** @param uid of the command that asks for it. @throws StartRefused when it may not be at present */
-  start(guest: string, uid: string, signal: AbortSignal): Promise<void>;
+  start(guest: string, uid: string, signal: AbortSignal, chosen?: ChosenData): Promise<void>;
   stop(guest: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void>;
   /** Ends the guest at once, then sends what its copies lack to the nodes that are reached. */
   handOver(guest: string, signal: AbortSignal): Promise<void>;
@@ -48,7 +49,7 @@ export class WorkTable {
     guest: string,
     uid: string,
     task:
-      | { action: "start" }
+      | { action: "start"; data?: ChosenData | undefined }
       | { action: "stop"; timeoutSeconds?: number; handsOver?: true }
       | { action: "move"; target: string; mode: "live" | "restart" },
   ): void {
@@ -102,6 +103,7 @@ export class WorkTable {
             `${failure.reason}: ${failure.message}`.slice(0, 1000),
             isRoutine(error) ? { isRoutine: true } : {},
           );
+        if (failure.reason === "WrongData") return end("WrongData", failure.message.slice(0, 1000));
         // After a boot, the host's network may come up later than the agent.
         const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
         const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
@@ -113,7 +115,7 @@ export class WorkTable {
   }
 
   async #once(guest: string, uid: string, task: Parameters<WorkTable["begin"]>[2], signal: AbortSignal): Promise<void> {
-    if (task.action === "start") return this.#operations.start(guest, uid, signal);
+    if (task.action === "start") return this.#operations.start(guest, uid, signal, task.data);
     if (task.action === "move") return this.#operations.move(guest, task.target, task.mode, signal);
     if (task.handsOver === true) return this.#operations.handOver(guest, signal);
     const how = task.timeoutSeconds === undefined ? {} : { timeoutSeconds: task.timeoutSeconds };

@@ -1,4 +1,12 @@
-import { type Guest, type GuestHardware, isNewestOn, type VmidTwins, vmidNotUnique } from "../../crds/index.ts";
+import {
+  type ChosenData,
+  currentRun,
+  type Guest,
+  type GuestHardware,
+  isNewestOn,
+  type VmidTwins,
+  vmidNotUnique,
+} from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import {
   activateVolumes,
@@ -12,12 +20,18 @@ import {
 } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import { giveAdopted } from "./adopted-disks.ts";
-import { prepareDisks, type StartDisksOptions } from "./start-disks.ts";
+import { stampRun, unstamped } from "./lineage.ts";
+import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
+import { dataHere, type Holdings, requireChosen } from "./wrong-data.ts";
 
 export interface GuestOwnerOptions extends StartDisksOptions {
   readonly drivers: Pick<Guests, "canPause" | "provision" | "start" | "states" | "stop">;
   readonly memory: HostMemory;
+  /** Absent: no start is checked, and no disk is taken over without one. */
+  readonly inventory?: Holdings;
+  /** See `GuestWatch.holds`. */
+  readonly holds?: (guest: Guest, changes: boolean) => Promise<number | undefined>;
   /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
   readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
   /** A start has ended, with its error if it failed, or the guest was stopped. */
@@ -31,8 +45,8 @@ export interface GuestOwnerOptions extends StartDisksOptions {
   readonly abortReceives: (vmid: number) => Promise<void>;
   /** Sends the volumes to the target, with the last difference. The guest does not run. */
   readonly sendVolumes: (guest: Guest, target: string, signal: AbortSignal) => Promise<void>;
-  /** Sends the last difference to each node that has a copy and is reached. Never throws. @returns those that have all data now */
-  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<readonly string[]>;
+  /** Sends the last difference to each node that has a copy and is reached. Never throws. */
+  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
   /** Claims the volumes for a move to the target. Undefined: they are not free yet. Runs that can be ended for the move are ended. */
   readonly claim: (guest: string, target: string) => (() => void) | undefined;
   readonly permit: () => StartPermit;
@@ -44,8 +58,8 @@ export interface StartPermit {
   confirm(guest: string, command: string, before?: Guest): Promise<Guest>;
   /** This node's Lease names the guest from now on. */
   announce(guest: string, signal: AbortSignal): Promise<void>;
-  /** Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has been replaced. */
-  intend(guest: Guest): Promise<void>;
+  /** Writes into Guest.status that the guest runs here, since when and with which volumes. Fails if the Guest object has been replaced. @returns the number of the run */
+  intend(guest: Guest): Promise<number | undefined>;
   /** The start is over, with any result. From now on the state on the host counts again. */
   ended(guest: string): void;
 }
@@ -72,13 +86,14 @@ export class GuestOwner {
    * over later knows where the newest data are. Everything that the start depends on is read with quorum before the disks are touched, and again
    * right before the guest starts. A running guest is left alone.
    * @param command uid of the command that asks for it
-   * @throws StartRefused when it may not start at present
+   * @param chosen the data that the command names
+   * @throws StartRefused when it may not start at present; QuorateError WrongData
    */
-  async start(name: string, command: string, signal: AbortSignal): Promise<void> {
+  async start(name: string, command: string, signal: AbortSignal, chosen?: ChosenData): Promise<void> {
     if (this.#busy.has(name)) throw new StartRefused("Locked", `a disk of Guest "${name}" is being replaced`);
     this.#busy.add(name);
     try {
-      await this.#start(name, command, signal);
+      await this.#start(name, command, signal, chosen);
       this.#options.onOutcome?.(name);
     } catch (error) {
       this.#options.onOutcome?.(name, error);
@@ -106,32 +121,44 @@ export class GuestOwner {
     try {
       if (await this.#runsHere(guestDefinition(this.#known(name), namespace))) throw notStopped();
       const release = await this.#claim(name, node, AbortSignal.timeout(CLAIM_WITHIN_MS));
-      await this.#options.memory.hardware.endGeneration(this.#known(name)).then(work).finally(release);
+      try {
+        const guest = this.#known(name);
+        await stampRun(this.#newestHere(guest), await this.#options.holds?.(guest, true), this.#options);
+        await this.#options.memory.hardware.endGeneration(guest).then(work);
+      } finally {
+        release();
+      }
     } finally {
       this.#busy.delete(name);
     }
   }
 
-  async #start(name: string, command: string, signal: AbortSignal): Promise<void> {
-    const { host, namespace, memory, storages, drivers } = this.#options;
+  async #start(name: string, command: string, signal: AbortSignal, chosen: ChosenData | undefined): Promise<void> {
+    const { host, namespace, memory, storages, drivers, inventory } = this.#options;
     const permit = this.#options.permit();
     this.#requireAdopted(name);
     const guest = await permit.confirm(name, command);
     if (await this.#runsHere(guestDefinition(guest, namespace))) return;
     this.#requireOwnVmid(name);
-    const media = (await this.#options.media?.(await memory.complete(guest, false), signal)) ?? {};
+    const known = await memory.complete(guest, false);
+    const media = (await this.#options.media?.(known, signal)) ?? {};
     const storage = (of: string) => storages.of(of);
     await this.#options.abortReceives(vmidOf(guest));
-    await giveAdopted(await memory.complete(guest, false), storage);
-    if (await prepareDisks(await memory.complete(guest, false), this.#options))
-      await memory.hardware.endGeneration(guest);
+    await giveAdopted(known, storage);
+    if (chosen !== undefined && inventory !== undefined) await requireChosen(known, chosen, inventory);
+    if (await prepareDisks(known, this.#options, chosen !== undefined)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
     // The guest counts as having run here only once it has a process. If the process can't be started, the newest data are still on the previous
     // node.
     const launch = async (hardware?: GuestHardware) => {
       const now = await permit.confirm(name, command, guest);
       // A volume that was added to the spec meanwhile has no disk yet.
-      await permit.intend({ ...now, spec: guest.spec, status: { ...now.status, ...(hardware && { hardware }) } });
+      const run = await permit.intend({
+        ...now,
+        spec: guest.spec,
+        status: { ...now.status, ...(hardware && { hardware }) },
+      });
+      await stampRun(storages.localVolumes(this.#options.guest(name) ?? known), run, this.#options);
       this.#requireAdopted(name);
       this.#requireOwnVmid(name);
     };
@@ -155,8 +182,22 @@ export class GuestOwner {
     throw new StartRefused("GuestStateUnknown", `whether Guest "${definition.name}" runs here can't be told: ${why}`);
   }
 
-  /** @returns once the guest is gone from this host for certain. */
+  /** Whether the guest has no process here, and is not being started. */
+  async isAtRest(guest: Guest): Promise<boolean> {
+    const [told] = await this.#options.drivers.states([guestDefinition(guest, this.#options.namespace)]);
+    return told?.state === "Stopped" && !this.#busy.has(guest.metadata.name);
+  }
+
+  /** @returns once the guest is gone from this host for certain, and the copies that are reached have all that it wrote. */
   async stop(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
+    await this.#end(name, options, signal);
+    const { node, guest: guestOf, sendLast } = this.#options;
+    const guest = guestOf(name);
+    const isNewest = guest?.status?.nodeName === node && guest.status.lastNodeName === node;
+    if (isNewest && this.#newestHere(guest).length > 0) await sendLast(guest, signal);
+  }
+
+  async #end(name: string, options: { timeoutSeconds?: number }, signal: AbortSignal): Promise<void> {
     const guest = this.#options.guest(name);
     if (guest === undefined) {
       throw new QuorateError(
@@ -176,10 +217,11 @@ export class GuestOwner {
    */
   async move(name: string, target: string, _mode: "live" | "restart", signal: AbortSignal): Promise<void> {
     const { node } = this.#options;
+    await this.#settle(this.#owned(name));
     const guest = this.#owned(name);
     // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent from here.
     const lastOn = guest.status?.lastNodeName;
-    if (lastOn !== undefined && lastOn !== node) return this.stop(name, {}, signal);
+    if (lastOn !== undefined && lastOn !== node) return this.#end(name, {}, signal);
     const release = await this.#claim(name, target, signal);
     try {
       const volumes = this.#newestHere(guest);
@@ -188,7 +230,7 @@ export class GuestOwner {
         await this.#options.sendVolumes(this.#owned(name), target, signal);
       this.#owned(name);
       signal.throwIfAborted();
-      await this.stop(name, {}, signal);
+      await this.#end(name, {}, signal);
       await this.#options.sendVolumes(guest, target, signal);
       await this.#release(guest, volumes);
     } finally {
@@ -202,10 +244,43 @@ export class GuestOwner {
    */
   async handOver(name: string, signal: AbortSignal): Promise<void> {
     await this.stop(name, { timeoutSeconds: 0 }, signal);
-    const guest = this.#owned(name);
-    const volumes = this.#newestHere(guest);
-    if (volumes.length > 0 && (await this.#options.sendLast(guest, signal)).length > 0)
-      await this.#release(guest, volumes);
+  }
+
+  /** Keeps the lineage on the disks of this node's guests true. Called about once a second. @param isStopped HA has decided that it does not run */
+  async keepLineage(guests: readonly Guest[], isStopped: (name: string) => boolean): Promise<void> {
+    const { node, inventory, guest: latest } = this.#options;
+    for (const { metadata, status } of guests) {
+      const guest = status?.nodeName === node ? latest(metadata.name) : undefined;
+      if (guest === undefined || inventory === undefined || this.#busy.has(metadata.name)) continue;
+      const disks = inventory.disksOf(guest);
+      const hasFinal = disks.some(({ final, run }) => final === true && run === currentRun(guest));
+      const hasArrived = guest.status?.lastNodeName !== node && hasFinal && isStopped(metadata.name);
+      if (hasArrived || unstamped(guest, disks, this.#options).length > 0) await this.#settle(guest);
+    }
+  }
+
+  /** Stamps the guest's disks where that is missing. If it ended elsewhere and all its data are here, they become its own, as in a start. */
+  async #settle(guest: Guest): Promise<void> {
+    const { node, host, namespace, inventory, holds, storages } = this.#options;
+    const { name } = guest.metadata;
+    if (inventory === undefined || holds === undefined || storages.localVolumes(guest).length === 0) return;
+    if (this.#busy.has(name)) throw new QuorateError("Locked", `the disks of Guest "${name}" are being changed`);
+    this.#busy.add(name);
+    try {
+      if (guest.status?.lastNodeName === node) {
+        const behind = unstamped(guest, inventory.disksOf(guest), this.#options);
+        await stampRun(behind, currentRun(guest), this.#options);
+        if (behind.length > 0) await inventory.flush();
+      } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
+        await this.#options.abortReceives(vmidOf(guest));
+        await takeOver(guest, this.#options, true);
+        await activateAll(storages.localVolumes(guest), guest, this.#options);
+        await holds(guest, false);
+        await removeTakeOver(host, namespace, name);
+      }
+    } finally {
+      this.#busy.delete(name);
+    }
   }
 
   /** The guest's local volumes whose newest data are on this host. */

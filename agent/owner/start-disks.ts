@@ -17,7 +17,8 @@ import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { newestCompleteSet } from "../replication/index.ts";
-import type { Storages, VolumeState } from "../storage/index.ts";
+import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
+import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 
 export interface StartDisksOptions {
@@ -33,18 +34,20 @@ export interface StartDisksOptions {
 /**
  * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is reported.
  * @param told with all volumes in its status that the guest is known to have run with
+ * @param isChosen the disks here are the data that the start was chosen for, even if they are from an earlier run
  * @returns whether the guest goes on from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
-export async function prepareDisks(told: Guest, options: StartDisksOptions): Promise<boolean> {
+export async function prepareDisks(told: Guest, options: StartDisksOptions, isChosen = false): Promise<boolean> {
   const guest = await withCopies(told, options);
-  const fresh = newVolumes(guest);
+  const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
   // The disks that there must be come first. If one is missing, nothing is made.
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
-    isFromCopies = await takeOver(guest, options);
+    isFromCopies = await takeOver(guest, options, isChosen);
   }
+  for (const name of await emptied(guest, options)) fresh.add(name);
   if (fresh.size === 0) return isFromCopies;
   await options.drivers.provision(guestDefinition(guest, options.namespace), fresh);
   options.log.info({ guest: guest.metadata.name, volumes: [...fresh] }, "new volumes have their disks");
@@ -68,6 +71,17 @@ async function withCopies(guest: Guest, { storages }: StartDisksOptions): Promis
   return copied.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes: [...volumes, ...copied] } };
 }
 
+/** The volumes that may begin empty. What is here of them from an earlier stay of the guest does not fit its other data, and is removed. */
+async function emptied(guest: Guest, { node, storages }: StartDisksOptions): Promise<string[]> {
+  const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing === "CreateEmpty");
+  for (const { name, storageName } of volumes) {
+    const storage = storages.of(storageName);
+    if (!isNewestOn(node, guest, name) && storage?.shared === false)
+      await storage.destroy?.({ vmid: vmidOf(guest), volume: name });
+  }
+  return volumes.map(({ name }) => name);
+}
+
 /** Another guest may have had this vmid. Its disks are never used for this guest. */
 async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promise<void> {
   const vmid = vmidOf(guest);
@@ -80,13 +94,24 @@ async function requireOwn(guest: Guest, { storages }: StartDisksOptions): Promis
  * lacks everything that it wrote since. And volumes of two runs would be a mixture that never existed.
  * @returns whether there are such volumes
  */
-async function takeOver(guest: Guest, options: StartDisksOptions): Promise<boolean> {
+export async function takeOver(guest: Guest, options: StartDisksOptions, isChosen: boolean): Promise<boolean> {
   const { node, host, namespace, clock, log, storages } = options;
-  const replicas = await fromElsewhere(guest, options);
+  let replicas = await fromElsewhere(guest, options);
   if (replicas.length === 0) return false;
   // The disks were taken over before, but the start failed. They are this node's own now.
   const { name } = guest.metadata;
   if (isTakenOver(await readTakeOver(host, namespace, name), guest, replicas)) return true;
+  const refOf = ({ id }: VolumeState) => storages.localVolumes(guest).filter(({ volume }) => volume === id.volume);
+  if (isChosen && replicas.some(({ replicaOf }) => replicaOf === undefined)) {
+    const own = replicas.filter(({ replicaOf }) => replicaOf === undefined);
+    // All get one snapshot, so a copy among them becomes a disk for a moment.
+    if (own.length < replicas.length) await activateAll(replicas.flatMap(refOf), guest, options);
+    const disks = (await fromElsewhere(guest, options)).flatMap((state) =>
+      refOf(state).map((ref) => [ref, state] as const),
+    );
+    await turnIntoCopy(disks, options);
+    replicas = await fromElsewhere(guest, options);
+  }
   const own = replicas.find(({ replicaOf }) => replicaOf === undefined);
   if (own !== undefined) {
     const { volume } = own.id;
@@ -115,8 +140,26 @@ async function takeOver(guest: Guest, options: StartDisksOptions): Promise<boole
     log.warn({ guest: name, volume, kept }, `goes on from ${set.name}; newer data is kept beside it`);
   }
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);
+  for (const state of taken)
+    for (const ref of refOf(state))
+      await storages.of(ref.storage)?.replication?.stamp(ref, state.versions.at(-1)?.stamp);
   await writeTakeOver(host, namespace, takeOverOf(guest, set.name, taken));
   return true;
+}
+
+/** Makes copies the guest's own disks, each with the lineage of its newest snapshot. */
+export async function activateAll(
+  volumes: readonly GuestVolume[],
+  guest: Guest,
+  { storages }: StartDisksOptions,
+): Promise<void> {
+  for (const volume of volumes) {
+    const storage = storages.of(volume.storage);
+    const [state] = (await storage?.inspect([volume])) ?? [];
+    if (state?.replicaOf === undefined) continue;
+    await storage?.replication?.stamp(volume, state.versions.at(-1)?.stamp);
+    await storage?.activate(volume, guest.metadata.uid);
+  }
 }
 
 /** The volumes here with which the guest last ran on another node. @throws QuorateError as `volumesHere` */

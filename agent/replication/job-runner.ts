@@ -30,6 +30,7 @@ import {
   tellsOfAnother,
   withLog,
 } from "./job-status.ts";
+import { Pace } from "./pace.ts";
 import type { Retention } from "./planner.ts";
 import { COPIES_REMOVED, COPIES_UNWANTED, removeCopies } from "./removal.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
@@ -82,6 +83,15 @@ const queued = gauge(
   ["namespace"],
 );
 
+interface How {
+  /** The guest has just ended here. */
+  readonly isLast: boolean;
+  readonly skipsUnchanged: boolean;
+}
+
+/** A guest is not frozen more often than this. */
+const FREEZES_FROM_SECONDS = 60;
+const CLAIM_AGAIN_MS = 100;
 const REMOVE_AGAIN_MS = 30_000;
 /** If the outcome of a run could not be written, the job runs again after this. */
 const UNWRITTEN_MS = 300_000;
@@ -97,13 +107,17 @@ export class JobRunner {
   /** The `nextSyncTime` at which each job last began here. */
   readonly #usedTimes = new Map<string, string | undefined>();
 
+  readonly #pace: Pace;
+
   constructor(options: JobRunnerOptions) {
     this.#options = options;
+    this.#pace = new Pace(options.clock);
   }
 
   /** Starts what is due. Called about once a second, and only while this host is quorate. */
   tick(signal: AbortSignal): void {
     const due: ReplicationJob[] = [];
+    this.#pace.keep(this.#options.jobs());
     for (const job of this.#options.jobs()) {
       const under = this.#running.get(job.metadata.name);
       if (job.metadata.deletionTimestamp !== undefined) {
@@ -112,7 +126,7 @@ export class JobRunner {
         continue;
       }
       if (under !== undefined) continue;
-      if (this.#isOurs(job) && tellsOfAnother(job)) this.#begin(job, () => this.#correct(job));
+      if (tellsOfAnother(job) && this.#isOurs(job)) this.#begin(job, () => this.#correct(job));
       else if (this.#isDue(job)) due.push(job);
     }
     const { cluster, namespace } = this.#options;
@@ -127,7 +141,22 @@ export class JobRunner {
     queued.set({ namespace }, waiting);
   }
 
-  #start(job: ReplicationJob, signal: AbortSignal): void {
+  /**
+   * Sends the last difference of a guest that has just ended here, in place of a run that is under way, and without the job's limit of bandwidth.
+   * @returns when the run has ended and is on record
+   */
+  async runLast(job: ReplicationJob, signal: AbortSignal): Promise<void> {
+    const { name } = job.metadata;
+    while (!signal.aborted && this.#isOurs(job)) {
+      const under = this.#running.get(name);
+      under?.abort.abort();
+      if (under === undefined) this.#start(job, signal, true);
+      if (under === undefined && this.#running.has(name)) return this.#running.get(name)?.done;
+      await this.#options.clock.sleep(CLAIM_AGAIN_MS, signal).catch(() => undefined);
+    }
+  }
+
+  #start(job: ReplicationJob, signal: AbortSignal, isLast = false): void {
     const guest = this.#options.guest(job.spec.guestName);
     if (guest?.status?.nodeName !== this.#options.node) return;
     // The guest is bound here but has not started here yet. The newest data are on its last node. A run from here could roll them back.
@@ -136,8 +165,13 @@ export class JobRunner {
     if ((guest.status.volumes ?? []).length === 0) return;
     const release = this.#options.claims.shared(job.spec.guestName, targetOf(job));
     if (release === undefined) return;
+    // The schedule promises a snapshot, for the retention. Other runs only keep the copy current.
+    const skipsUnchanged =
+      !isAskedFor(job) && (isLast || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
-    this.#begin(job, (stop) => this.#run(job, guest, AbortSignal.any([signal, stop])).finally(release));
+    this.#begin(job, (stop) =>
+      this.#run(job, guest, AbortSignal.any([signal, stop]), { isLast, skipsUnchanged }).finally(release),
+    );
   }
 
   /**
@@ -287,11 +321,17 @@ export class JobRunner {
   }
 
   #isDue(job: ReplicationJob): boolean {
+    if (job.status?.sourceNodeName !== this.#options.node || targetOf(job) === this.#options.node) return false;
+    const isPaced = this.#pace.isDue(job, this.#options.guest(job.spec.guestName));
+    return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
+  }
+
+  /** The time that the controller has planned has come. */
+  #isOnTime(job: ReplicationJob): boolean {
     const { status, spec } = job;
-    if (status === undefined || !this.#isOurs(job)) return false;
-    if (targetOf(job) === this.#options.node || this.#isOutdated(job)) return false;
-    if (isAskedFor(job)) return true;
-    if (spec.suspend || status.nextSyncTime === undefined) return false;
+    if (spec.suspend || status?.nextSyncTime === undefined) return false;
+    // It keeps its own time, until a run fails.
+    if (spec.intervalSeconds !== undefined && status.lastAttemptTime !== undefined && !status.failCount) return false;
     const next = Date.parse(status.nextSyncTime);
     if (next > this.#options.clock.wallMs()) return false;
     // The time of a try under a wrong clock says nothing.
@@ -311,13 +351,14 @@ export class JobRunner {
     return false;
   }
 
-  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal): Promise<void> {
+  async #run(job: ReplicationJob, guest: Guest, signal: AbortSignal, how: How): Promise<void> {
     const { clock, log, namespace } = this.#options;
     const { name, uid } = job.metadata;
     const startedMs = clock.wallMs();
     const base = running(job, startedMs);
     // Somebody waits for this run, or it is the job's first: from now on there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
+    const isQuiet = this.#pace.begins(job, guest, isAnnounced || how.isLast);
     if (isAnnounced) await this.#write(job, base);
     const display = new RunDisplay(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -326,22 +367,14 @@ export class JobRunner {
     let result: ReplicationResult;
     try {
       const parts = await this.#options.parts(targetOf(job), guest);
-      const request: ReplicationRequest = {
-        job: job.status?.jobId ?? "",
-        target: targetOf(job),
-        volumes: this.#options.volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === this.#options.node),
-        ...(job.spec.bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(job.spec.bandwidth) }),
-        retention: retentionOf(job),
-        settings: job.spec,
-        ...this.#surroundings(guest),
-      };
       result = await replicate(
-        request,
+        this.#requestOf(job, guest, how),
         {
           ...parts,
           clock,
           record: async (success, lines) => {
             await display.end();
+            if (isQuiet && !display.wasShown) return;
             const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
             written = withLog(status, lines);
             await this.#write(job, written);
@@ -356,21 +389,38 @@ export class JobRunner {
       result = { outcome: "Failed", reason, class: errorClass, message, log: [line] };
     }
     await display.end();
-    this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
     const run = { job: name, namespace, run: result.log };
     const reason = result.outcome === "Succeeded" ? "" : result.reason;
     runs.inc({ namespace, replicationjob: name, outcome: result.outcome, reason });
+    if (result.outcome === "Succeeded") sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
+    if (result.outcome === "Succeeded" && written === undefined) return;
+    this.#ended.set(uid, { startTime: rfc3339(startedMs), until: clock.elapsedMs() + UNWRITTEN_MS });
     let outcome = written ?? base;
     if (result.outcome === "Succeeded") {
       log.info({ ...run, bytes: result.bytes, snapshot: result.snapshot }, "replicated");
-      sentBytes.inc({ namespace, replicationjob: name }, result.bytes);
     } else {
+      this.#pace.failed(job);
       log.warn({ ...run, reason: result.reason }, result.message);
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
     outcome = withLog(outcome, result.log);
     // The clean-up after a good run has seldom anything to say.
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
+  }
+
+  #requestOf(job: ReplicationJob, guest: Guest, { isLast, skipsUnchanged }: How): ReplicationRequest {
+    const { bandwidth, intervalSeconds } = job.spec;
+    return {
+      job: job.status?.jobId ?? "",
+      target: targetOf(job),
+      volumes: this.#options.volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === this.#options.node),
+      ...(bandwidth === undefined || isLast ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
+      retention: retentionOf(job),
+      settings: job.spec,
+      skipsUnchanged,
+      sparesGuest: intervalSeconds !== undefined && intervalSeconds < FREEZES_FROM_SECONDS,
+      ...this.#surroundings(guest),
+    };
   }
 
   async #correct(job: ReplicationJob): Promise<void> {

@@ -95,8 +95,11 @@ function aboutTarget(job: ReplicationJob): Owned {
 
 /** A run began at this time. */
 export function running(job: ReplicationJob, startedMs: number): Owned {
+  const { copies, sourceNodeName } = job.status ?? {};
   return {
     ...ownedBefore(job),
+    // The guest runs on the source's own disk. So the copy that was once sent there no longer exists as a copy.
+    ...(copies !== undefined && { copies: copies.filter(({ nodeName }) => nodeName !== sourceNodeName) }),
     state: "Running",
     lastAttemptTime: rfc3339(startedMs),
     ...(job.spec.runNow === undefined ? {} : { observedRunNow: job.spec.runNow }),
@@ -114,10 +117,7 @@ export function succeeded(
   const [first] = success.volumes;
   const dataMs = success.createdAt * 1000;
   const finished = rfc3339(times.finishedMs);
-  // The guest runs on the source's own disk. So the copy that was once sent there no longer exists as a copy.
-  const others = (job.status?.copies ?? []).filter(
-    ({ nodeName: node }) => node !== target && node !== job.status?.sourceNodeName,
-  );
+  const others = (run.copies ?? []).filter(({ nodeName }) => nodeName !== target);
   return {
     ...withoutProgress(run),
     state: "Idle",

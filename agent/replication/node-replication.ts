@@ -1,13 +1,6 @@
-import {
-  type Guest,
-  isNewestOn,
-  MIGRATIONS,
-  type Migration,
-  type ReplicationJob,
-  volumesOf,
-} from "../../crds/index.ts";
+import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
 import { WatchCache } from "../../kube/index.ts";
-import { classify, QuorateError } from "../../lib/errors.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
@@ -20,6 +13,7 @@ import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
 import type { QuiesceLevel } from "./request.ts";
 import { Admission, DEFAULT_PORT, startTransferServer, TransferClient, type TransferServer } from "./transfer/index.ts";
+import type { Transport } from "./transport.ts";
 
 export interface NodeReplicationOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
@@ -27,6 +21,12 @@ export interface NodeReplicationOptions
   readonly storages: Storages;
   readonly drivers: Guests;
   readonly guests: GuestWatch;
+  /** See `ReplicationParts.isAtRest`. */
+  readonly isAtRest: (guest: Guest) => Promise<boolean>;
+  /** See `ServedVolumes.report`. */
+  readonly report: () => Promise<void>;
+  /** [TLS with this node's certificate] */
+  readonly transport?: Transport;
 }
 
 /** How a Migration wants its data sent. */
@@ -36,14 +36,14 @@ type Way = Pick<Migration["spec"], "type" | "network">;
 const IDENTITY_EVERY_MS = 30_000;
 
 /** A target that is reached answers within this time, also at its second address. */
-const ANSWERS_WITHIN_MS = 2_000;
+const ANSWERS_WITHIN_MS = 3_000;
 /** Afterwards the guest starts elsewhere with an older copy. */
 const LAST_WITHIN_MS = 60_000;
 
 /** Both sides of replication on this node. It sends for its jobs and for moves, and it receives copies. */
 export class NodeReplication {
   readonly #options: NodeReplicationOptions;
-  readonly #identity: Identity;
+  readonly #transport: Transport;
   readonly #jobs: JobRunner;
   /** Their targets must receive in their networks. */
   readonly #migrations: WatchCache<Migration>;
@@ -56,7 +56,11 @@ export class NodeReplication {
   constructor(options: NodeReplicationOptions) {
     const { client, host, clock, log, node, namespace, caches, storages } = options;
     this.#options = options;
-    this.#identity = new Identity({ client, host, clock, log, node, namespace });
+    this.#transport = options.transport ?? {
+      identity: new Identity({ client, host, clock, log, node, namespace }),
+      serve: startTransferServer,
+      connect: (...peer) => new TransferClient(...peer),
+    };
     this.#migrations = new WatchCache({ client, type: MIGRATIONS, namespace, name: "agent-migrations", clock, log });
     this.#claims = new Claims(clock);
     this.#bandwidth = new Bandwidth(caches, clock);
@@ -67,13 +71,13 @@ export class NodeReplication {
       clock,
       log,
       jobs: () => caches.jobs(),
-      guest: (name) => caches.guest(name),
+      guest: (name) => {
+        const guest = caches.guest(name);
+        return guest && options.guests.latest(guest);
+      },
       cluster: () => caches.cluster(),
       nodes: () => caches.nodes().map(({ metadata }) => metadata.name),
-      volumes: (guest) =>
-        storages
-          .localVolumes(guest)
-          .filter((ref) => volumesOf(guest).find((volume) => volume.name === ref.volume)?.replicate !== false),
+      volumes: (guest) => storages.replicatedVolumes(guest),
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
       claims: this.#claims,
@@ -135,40 +139,29 @@ export class NodeReplication {
   }
 
   /**
-   * Sends what the copies of a guest lack that was just ended here. A target that does not answer at once is left out: nobody must wait for it.
-   * Never throws. @returns the nodes that have all data now
+   * Sends what the copies of a guest lack that has just ended here, to all targets side by side. Nobody waits for a target that does not answer at
+   * once, or that has no copy yet. Never throws.
    */
-  async sendLast(guest: Guest, signal: AbortSignal): Promise<string[]> {
-    const { node, caches, clock, log } = this.#options;
-    const { name } = guest.metadata;
-    const jobs = caches.jobs().filter(({ spec }) => spec.guestName === name && !spec.suspend);
-    const targets = [...new Set(jobs.map(targetOf))].filter((target) => target !== node);
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(LAST_WITHIN_MS)]);
-    const reached = await Promise.all(targets.map((target) => this.#answers(target, guest)));
-    const complete: string[] = [];
-    for (const target of targets.filter((_, index) => reached[index] === true)) {
-      try {
-        let release = this.#claims.exclusive(name);
-        for (; release === undefined; release = this.#claims.exclusive(name)) await clock.sleep(250, limit);
-        await this.#send(guest, target, limit).finally(release);
-        complete.push(target);
-        log.info({ guest: name, target }, "the copy has all that the guest wrote");
-      } catch (error) {
-        const { reason, message } = classify(error);
-        log.warn({ guest: name, target, reason }, `the last difference was not sent: ${message}`);
-      }
-    }
-    return complete;
+  async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { node, caches, clock } = this.#options;
+    const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
+    const over = new AbortController();
+    const limit = AbortSignal.any([signal, over.signal]);
+    const send = async (job: ReplicationJob) => {
+      if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest))) await this.#jobs.runLast(job, limit);
+    };
+    await Promise.race([Promise.all(jobs.map(send)), clock.sleep(LAST_WITHIN_MS, limit).catch(() => undefined)]);
+    over.abort();
   }
 
   #jobTo(target: string, { metadata }: Guest): ReplicationJob | undefined {
     return this.#options.caches.jobs().find((job) => job.spec.guestName === metadata.name && targetOf(job) === target);
   }
 
-  async #answers(target: string, guest: Guest): Promise<boolean> {
+  async #hasCopy(target: string, guest: Guest): Promise<boolean> {
     const asked = this.#parts(target, guest).then(async (parts) => {
-      await parts.target.describe([]);
-      return true;
+      const copies = await parts.target.describe(this.#options.storages.replicatedVolumes(guest));
+      return copies.every(({ exists }) => exists);
     });
     return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
   }
@@ -203,7 +196,7 @@ export class NodeReplication {
     const address = this.#address();
     const now = clock.elapsedMs();
     if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
-    const { identity, renewed } = await this.#identity.current([address]);
+    const { identity, renewed } = await this.#transport.identity.current([address]);
     this.#identityAt = now;
     if (this.#server !== undefined) {
       if (renewed) this.#server.setIdentity(identity);
@@ -212,7 +205,7 @@ export class NodeReplication {
     // One that is about to start counts as well: it may have its disks already.
     const running = (guest: string) => guests.listed().has(guest) || guests.running(guest);
     const admission = new Admission({ node, ...caches.admission, running });
-    this.#server = await startTransferServer({
+    this.#server = await this.#transport.serve({
       host,
       storage: (name) => storages.of(name),
       identity,
@@ -222,6 +215,7 @@ export class NodeReplication {
       mayList: async (vmid, from) => admission.mayList(vmid, from),
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
       sharedLimit: (address) => this.#bandwidth.receivingAt(address),
+      report: this.#options.report,
       onKept: () => this.#branchesKept++,
       log: log.child({ part: "transfer" }),
     });
@@ -260,11 +254,11 @@ export class NodeReplication {
       const message = `node "${targetName}" has no address in ${network ?? "the links"}; give it one, or choose another network for copies`;
       throw new QuorateError("NetworkUnreachable", message);
     }
-    const { identity } = await this.#identity.current([]);
+    const { identity } = await this.#transport.identity.current([]);
     return {
       host,
       storage: (storage: string) => storages.of(storage),
-      target: new TransferClient(
+      target: this.#transport.connect(
         {
           node: targetName,
           addresses,
@@ -276,6 +270,7 @@ export class NodeReplication {
         },
         clock,
       ),
+      isAtRest: () => this.#options.isAtRest(guest),
       quiesce: (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level),
     };
   }

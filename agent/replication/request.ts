@@ -20,6 +20,10 @@ export interface ReplicationRequest {
   /** Limit in bytes per second for the whole run. Absent: no limit. */
   readonly bytesPerSecond?: number;
   readonly retention?: Retention;
+  /** If nothing was written since the copy's snapshot, the copy is confirmed, and no snapshot is taken. */
+  readonly skipsUnchanged?: boolean;
+  /** See `SetOrder`. */
+  readonly sparesGuest?: boolean;
   /** The nodes of the cluster. Nothing is kept for a node that has left. Absent: not known, so everything is kept. */
   readonly nodes?: readonly string[];
   /** The nodes that may have a copy of this guest. Absent: not known, so any node may have one. */
@@ -37,6 +41,8 @@ export interface ReplicationParts {
   readonly target: Omit<ReplicationTarget, "remove">;
   /** Quiesces a running guest and returns a function that resumes it. That function is always called, even if the snapshot fails. */
   readonly quiesce: (level: QuiesceLevel) => Promise<LetGo>;
+  /** Whether the guest has no process here, and is not being started. Absent: it may run. */
+  readonly isAtRest?: () => Promise<boolean>;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */

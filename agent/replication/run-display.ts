@@ -11,6 +11,8 @@ const SHOWN_EVERY_MS = 30_000;
  * who watches jobs, and that is every agent.
  */
 export class RunDisplay {
+  /** The status says that the run is under way. */
+  wasShown = false;
   readonly #over = new AbortController();
   readonly #done: Promise<void>;
   #progress: Owned["progress"];
@@ -43,6 +45,7 @@ export class RunDisplay {
       await clock.sleep(pauseMs, signal).catch(() => undefined);
       if (signal.aborted || shown === this.#progress) continue;
       shown = this.#progress;
+      this.wasShown = true;
       await write(shown).catch(() => undefined);
     }
   }

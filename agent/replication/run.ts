@@ -5,7 +5,9 @@ import {
   type GuestVolume,
   inspectVolumes,
   jobVmid,
+  nextStamp,
   type Others,
+  type Stamp,
   type StorageDriver,
   snapshotName,
   type VolumeRef,
@@ -16,6 +18,7 @@ import { type ConflictReason, newestCompleteSet, planVolume, type Retention, typ
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SourceTurns } from "./source-turns.ts";
+import { confirmUnchanged } from "./unchanged.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 /**
@@ -91,6 +94,8 @@ class Run {
     this.#log.add(`job ${job} from ${source} to ${target}`);
     const startedMs = this.#clock.elapsedMs();
     const before = await this.#target();
+    const confirmed = this.#request.skipsUnchanged ? await this.#confirm(before, startedMs) : undefined;
+    if (confirmed !== undefined) return confirmed;
     const whole = newestCompleteSet(before)?.name;
     let endUse = () => {};
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
@@ -98,10 +103,11 @@ class Run {
     let name = "";
     try {
       await this.#turns.take(async () => {
-        volumes = this.#plan(await this.#inspect(), before);
+        const disks = await this.#inspect();
+        volumes = this.#plan(disks, before);
         endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
         for (const volume of volumes) await volume.prepare();
-        name = await this.#snapshot(volumes);
+        name = await this.#snapshot(volumes, await this.#stamp(disks));
         const now = await this.#inspect();
         for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
       });
@@ -123,6 +129,25 @@ class Run {
     await this.#parts.record(success, this.#log.lines);
     // The data are safe now. If the clean-up fails, the next run does it.
     await this.#tidy(volumes, after);
+    return success;
+  }
+
+  async #stamp(disks: readonly VolumeState[]): Promise<Stamp | undefined> {
+    const atRest = (await this.#parts.isAtRest?.()) === true;
+    return nextStamp(disks, { atRest, wallMs: this.#clock.wallMs() });
+  }
+
+  async #confirm(copies: readonly VolumeState[], startedMs: number): Promise<ReplicationSuccess | undefined> {
+    const disks = await this.#inspect();
+    const stamp = await this.#stamp(disks);
+    const compared = this.#request.volumes.map((ref, i) => {
+      return { ref, storage: this.#driver(ref).replication, disk: disks[i], copy: copies[i] };
+    });
+    const confirmed = stamp && (await confirmUnchanged(this.#request, this.#parts, compared, stamp));
+    if (confirmed === undefined) return undefined;
+    const success = { ...confirmed, durationSeconds: (this.#clock.elapsedMs() - startedMs) / 1000 };
+    this.#log.add(`nothing was written since ${success.snapshot}, which ${this.#request.target} has`);
+    await this.#parts.record(success, this.#log.lines);
     return success;
   }
 
@@ -192,13 +217,23 @@ class Run {
   }
 
   /** @returns the name of the snapshots */
-  async #snapshot(volumes: readonly VolumeRun[]): Promise<string> {
-    const { job } = this.#request;
+  async #snapshot(volumes: readonly VolumeRun[], stamp: Stamp | undefined): Promise<string> {
+    const { job, sparesGuest } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
     const { host, quiesce } = this.#parts;
     const inspect = () => this.#inspect();
-    const held = await takeSet({ host, owner: job, name, volumes, inspect, quiesce, signal: this.#signal });
+    const held = await takeSet({
+      host,
+      owner: job,
+      name,
+      volumes,
+      inspect,
+      quiesce,
+      stamp,
+      sparesGuest,
+      signal: this.#signal,
+    });
     this.#consistency = held.consistency;
     if (held.note !== undefined) this.#log.add(held.note);
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);

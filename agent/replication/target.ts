@@ -1,7 +1,7 @@
 import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import type { QuorateError } from "../../lib/errors.ts";
-import type { CopyMark, GuestVolume, JobId, Step, VersionRef, VolumeState } from "../storage/index.ts";
+import type { CopyMark, GuestVolume, JobId, Stamp, Step, VersionRef, VolumeState } from "../storage/index.ts";
 
 /** One step of a run on its way to the target. */
 export interface VolumeStream {
@@ -10,6 +10,8 @@ export interface VolumeStream {
   readonly step: Step;
   /** The newest versions of the other nodes. The receiver remembers them, in case it becomes the source. */
   readonly marks?: readonly CopyMark[];
+  /** Of the version that is sent. */
+  readonly stamp?: Stamp | undefined;
   /** Starts the command that writes the stream to this standard output. Its standard error is a pipe. */
   readonly produce: (output: "pipe" | Socket) => ChildProcess;
   /** Translates a failure of the command. */
@@ -31,6 +33,8 @@ export interface ReplicationTarget {
   describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes when the version is completely and durably stored. */
   receive(stream: VolumeStream): Promise<number>;
+  /** Gives the newest version of a copy a later stamp, because nothing was written since. */
+  confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void>;
   /** As `ReplicationStorage.discard`. */
   discard(job: JobId, volume: GuestVolume, versions: readonly VersionRef[]): Promise<{ kept: readonly string[] }>;
   /** Rolls the copy back to this version. Newer versions are destroyed. */

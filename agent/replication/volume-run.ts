@@ -197,6 +197,7 @@ export class VolumeRun {
       volume: this.ref,
       step,
       ...(marks === undefined ? {} : { marks }),
+      stamp: this.#begun().now.versions.find(({ id }) => id === step.to.id)?.stamp,
       produce: (output) => parts.host.spawn(command, args, { stdio: ["ignore", output, "pipe"] }),
       failure: (error) => this.storage.failure(error),
       onBytes: (count) => meter.add(count),

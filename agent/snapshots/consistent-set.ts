@@ -3,7 +3,7 @@ import type { SnapshotConsistency } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { LetGo } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
-import type { JobId, ReplicationStorage, VolumeRef, VolumeState } from "../storage/index.ts";
+import type { JobId, ReplicationStorage, Stamp, VolumeRef, VolumeState } from "../storage/index.ts";
 import { requireNoRestore } from "./restore-journal.ts";
 
 export interface SetOrder {
@@ -17,6 +17,9 @@ export interface SetOrder {
   /** The present states of these volumes, in their order. */
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<LetGo>;
+  readonly stamp?: Stamp | undefined;
+  /** Where one snapshot shows one moment, the guest is not even frozen. */
+  readonly sparesGuest?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -37,7 +40,8 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
   signal?.throwIfAborted();
-  const letGo = await order.quiesce(atOnce ? "Freeze" : "Pause");
+  const untouched: LetGo = async () => ({ consistency: "Crash" });
+  const letGo = atOnce && order.sparesGuest ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
   let taken: Taken;
   try {
     for (const [storage, group] of groups)
@@ -45,6 +49,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
         group.map(({ ref }) => ref),
         name,
         owner,
+        order.stamp,
       );
   } finally {
     const held = await letGo().catch(async (error: unknown) => {

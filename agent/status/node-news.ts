@@ -9,7 +9,7 @@ export interface NodeNewsOptions {
 }
 
 /**
- * Events about changes of this node's status: the host was reset, or the agent's client certificate ends soon. Each compares the new status with
+ * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client certificate ends soon. Each compares the new status with
  * the one on the API server. So a restarted agent does not repeat an event.
  */
 export class NodeNews {
@@ -26,6 +26,11 @@ export class NodeNews {
     const note = reset.resetOf(regarding.metadata.name, before, now.agent?.bootId ?? "");
     if (note !== undefined)
       events.event({ regarding, type: "Warning", reason: "HostWasReset", action: "Report", note });
+    const [was, storages] = [before, now].map((status) =>
+      status?.conditions?.find(({ type }) => type === "StoragesAvailable"),
+    );
+    if (storages?.status === "False" && storages.message !== was?.message)
+      events.event({ regarding, type: "Warning", reason: "StorageFailed", action: "Report", note: storages.message });
     const signIn = signInOf(now);
     if (signIn !== undefined && signIn.status !== "True" && signIn.reason !== signInOf(before)?.reason)
       events.event({

@@ -25,6 +25,7 @@ export interface NodeReportOptions
   readonly transfer: () => NodeFacts["transfer"];
   readonly usage: () => NodeFacts["usage"];
   readonly confinement: () => NodeFacts["confinement"];
+  readonly storages?: () => NodeFacts["storages"];
   readonly machines?: () => NodeFacts["machines"];
   readonly found: FoundHere;
   readonly fencing: () => NodeFacts["fencing"];
@@ -128,6 +129,7 @@ export class NodeReport {
       bootId,
       corosync: corosync.status,
       lastLoad: lastLoad(),
+      storages: this.#options.storages?.(),
       names: new Map(
         caches
           .nodes()

@@ -1,11 +1,19 @@
 import { cpus, networkInterfaces, totalmem } from "node:os";
-import { type ClusterNodeStatus, type ConfigLoad, conditionOf, type Finding, type Precheck } from "../../crds/index.ts";
+import {
+  type ClusterNodeStatus,
+  type ConfigLoad,
+  conditionOf,
+  type Finding,
+  type Precheck,
+  type StorageReport,
+} from "../../crds/index.ts";
 import type { KeyNews } from "../membership/index.ts";
 import type { QDeviceState } from "../qdevice/index.ts";
 import { type LinkFacts, linkStatus, linksHealthy, linksUp } from "./node-links.ts";
 
 /** What the agent knows of its host at one moment. */
 export interface NodeFacts extends LinkFacts {
+  readonly storages?: readonly StorageReport[] | undefined;
   readonly release: string;
   readonly mode: "DaemonSet" | "SystemdUnit";
   readonly bootId: string;
@@ -96,6 +104,7 @@ export function nodeStatus(
     ...(facts.signIn === undefined ? [] : [signInLasts(facts.signIn)]),
     ...(facts.confinement === undefined ? [] : [guestsConfined(facts.confinement)]),
     ...(machines === undefined ? [] : [accelerated(machines)]),
+    ...(facts.storages?.length ? [storagesAvailable(facts.storages)] : []),
   ];
   // An agent that has not started a machine yet keeps the previous agent's condition.
   const kept = facts.confinement === undefined ? before?.conditions?.filter(({ type }) => type === CONFINED) : [];
@@ -233,6 +242,15 @@ function guestsConfined({ problem }: NonNullable<NodeFacts["confinement"]>): Fin
   if (problem !== undefined) return { type: CONFINED, status: "False", reason: "PartlyConfined", message: problem };
   const message = "machines run as their own users, and see and write only their own files of the host";
   return { type: CONFINED, status: "True", reason: "Confined", message };
+}
+
+function storagesAvailable(storages: readonly StorageReport[]): Finding {
+  const type = "StoragesAvailable";
+  const failed = storages.filter(({ state }) => state !== "Available");
+  if (failed[0] === undefined) return { type, status: "True", reason: "Available", message: "all local storages work" };
+  const which = failed.map(({ name, state }) => `storage "${name}" is ${state.toLowerCase()}`).join(", ");
+  const message = `${which}; its guests under HA go on from their copies. Repair the pool, or free space in it. If it is suspended, reboot the host`;
+  return { type, status: "False", reason: `Storage${failed[0].state}`, message };
 }
 
 function accelerated({ accelerator, architecture }: NonNullable<NodeFacts["machines"]>): Finding {

@@ -1,7 +1,9 @@
+import type { StorageState } from "../../crds/index.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { SnapshotAccess } from "./snapshot-access.ts";
+import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
 
 /**
@@ -29,6 +31,8 @@ export interface VolumeState {
    * to an ended history.
    */
   readonly tookOverAt?: number;
+  /** Of a disk that is no copy: the run that writes or wrote it, or the stamp of the copy that it was taken over from. */
+  readonly stamp?: Stamp | undefined;
   readonly referencedBytes?: number;
   /** The storage encrypts the volume. Only a raw stream of it is encrypted. */
   readonly encrypted?: true;
@@ -98,6 +102,12 @@ export interface StorageDriver {
 
   /** Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing. */
   deactivate(id: VolumeId): Promise<void>;
+
+  /** Destroys the volume with all its versions, whether it is a copy or not. Succeeds if it is missing. Errors: `Locked`, while a branch needs it. */
+  destroy?(id: VolumeId): Promise<void>;
+
+  /** Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if `list` succeeds. */
+  health?(): Promise<StorageState>;
 
   /** All volumes of the storage that are on this host. Errors: `StorageMissing`. */
   list(): Promise<FoundVolume[]>;

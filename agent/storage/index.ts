@@ -1,11 +1,14 @@
 /** Storages of the cluster on this host, and their volumes. A driver is a folder here, and one line in registry.ts. */
 
+export type { StorageChange } from "./changes.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
-export { Guarantee, isNeeded, neededBy, type Others } from "./guarantee.ts";
-export type { KeptBranch, KeptBranches } from "./kept-branches.ts";
+export { Guarantee, isNeeded, marked, marksOfTakeOver, neededBy, type Others } from "./guarantee.ts";
+export { requireGuest } from "./guest-mark.ts";
+export { branchName, type KeptBranch, type KeptBranches } from "./kept-branches.ts";
 export {
   checkedJob,
   checkedLabel,
+  checkedMaker,
   checkedUid,
   compactTime,
   type GuestVolume,
@@ -20,6 +23,8 @@ export {
   type VolumeRef,
   volumeName,
 } from "./names.ts";
+export type { OpenStorage } from "./registry.ts";
 export type { Arrival, Command, Receiving, ReplicationStorage, Step, StreamOf } from "./replication-storage.ts";
+export { asStamp, nextStamp, type Stamp, stampOfRun } from "./stamp.ts";
 export { inspectVolumes, Storages } from "./storages.ts";
 export { ANY_NODE, type CopyMark, isVersionId, type Version, type VersionRef } from "./version.ts";

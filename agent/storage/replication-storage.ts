@@ -1,5 +1,6 @@
 import type { QuorateError } from "../../lib/errors.ts";
 import type { JobId, VolumeId } from "./names.ts";
+import type { Stamp } from "./stamp.ts";
 import type { CopyMark, Version, VersionRef } from "./version.ts";
 
 /** A command and its arguments: never a shell string. */
@@ -39,6 +40,8 @@ export interface Arrival {
   /** The uid of the Guest object whose volume it is. Absent: an agent of an earlier version sent it. */
   readonly guest?: string | undefined;
   readonly marks?: readonly CopyMark[] | undefined;
+  /** Of the version that has arrived. */
+  readonly stamp?: Stamp | undefined;
 }
 
 /** One stream on its way into a volume. It ends with `commit` or `discard`, after the command is dead. */
@@ -69,7 +72,16 @@ export interface ReplicationStorage {
   atomicSnapshots(): Promise<boolean>;
 
   /** Makes a version of each volume, all with the same name. With `atomicSnapshots`, they show the same moment. */
-  snapshot(ids: readonly VolumeId[], name: string, job: JobId): Promise<void>;
+  snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void>;
+
+  /** Replaces or removes the stamp of a version, or without one that of the disk. On a copy, the latter takes effect with `activate`. */
+  stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void>;
+
+  /** Turns a guest's own disk into this job's copy. No guest may use it. Errors: `TargetModified`, if it is known to have more than `newest`. */
+  becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void>;
+
+  /** Whether a guest's own disk is known to have the content of this version, with all that was written until this call. Absent: never known. */
+  isUnchanged?(id: VolumeId, since: VersionRef): Promise<boolean>;
 
   /** The command that writes the stream of this step to its standard output. Versions in between are not in it. */
   send(id: VolumeId, step: Step): Command;

@@ -1,6 +1,7 @@
 import { type Cluster, type Guest, hadDisks, newVolumes, volumesOf } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
+import { type StorageChange, withChanges } from "./changes.ts";
 import type { StorageDriver, VolumeState } from "./driver.ts";
 import type { GuestVolume, VolumeRef } from "./names.ts";
 import { type OpenStorage, STORAGE_DRIVERS } from "./registry.ts";
@@ -16,6 +17,7 @@ export interface StoragesOptions {
 /** The storages of the cluster as this node has them. */
 export class Storages {
   readonly #options: StoragesOptions;
+  #listener: ((change: StorageChange) => void) | undefined;
 
   constructor(options: StoragesOptions) {
     this.#options = options;
@@ -27,23 +29,41 @@ export class Storages {
     if (storage === undefined || (storage.nodeNames !== undefined && !storage.nodeNames.includes(this.#options.node)))
       return undefined;
     const { host, drivers = STORAGE_DRIVERS } = this.#options;
-    return named(drivers, storage.type)?.(host, storage);
+    const driver = named(drivers, storage.type)?.(host, storage);
+    return driver && this.#listener ? withChanges(driver, this.#listener) : driver;
   }
 
-  /** The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. */
+  /** Tells the one listener of all changes that are made through the drivers that `of` returns from now on. */
+  onChange(listener: (change: StorageChange) => void): void {
+    this.#listener = listener;
+  }
+
+  /**
+   * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. And without those
+   * that begin empty on each node.
+   */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
     const vmid = status?.vmid;
     if (vmid === undefined) return [];
     const fresh = hadDisks(guest) ? newVolumes(guest) : new Set();
     return volumesOf(guest)
-      .filter(({ name, storageName }) => !fresh.has(name) && this.of(storageName)?.shared !== true)
+      .filter(
+        ({ name, storageName, ifMissing }) =>
+          !fresh.has(name) && ifMissing !== "CreateEmpty" && this.of(storageName)?.shared !== true,
+      )
       .map(({ name, storageName: storage }) => ({
         vmid,
         volume: name,
         storage,
         ...(metadata.uid === undefined ? {} : { guest: metadata.uid }),
       }));
+  }
+
+  /** Those of `localVolumes` that jobs copy. */
+  replicatedVolumes(guest: Guest): GuestVolume[] {
+    const leftOut = volumesOf(guest).flatMap(({ name, replicate }) => (replicate === false ? name : []));
+    return this.localVolumes(guest).filter(({ volume }) => !leftOut.includes(volume));
   }
 }
 

@@ -1,4 +1,5 @@
 import type { JobId } from "./names.ts";
+import type { Stamp } from "./stamp.ts";
 
 /** A version of a volume: a snapshot, however the storage makes it. All copies of the volume share their versions. */
 export interface Version {
@@ -22,6 +23,8 @@ export interface Version {
   readonly isCursor?: true;
   /** The nodes whose newest copy this is, as far as this node knows: see `guarantee.ts`. Absent: none. */
   readonly newestOn?: readonly string[];
+  /** Absent: a user made it, or an agent of an earlier release made or received it. */
+  readonly stamp?: Stamp | undefined;
 }
 
 /** Refers to a version. The id decides, and the name must match. */

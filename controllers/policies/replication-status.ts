@@ -2,7 +2,7 @@
 import { POLICY_LABEL, REPLICATION_POLICIES, type ReplicationPolicy } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
-import { longestPause, readSchedule } from "../replication/index.ts";
+import { longestPause, readSchedule, SHOWN_EVERY_SECONDS } from "../replication/index.ts";
 import type { Work } from "../runtime/index.ts";
 import type { Overlap } from "./claims.ts";
 import type { GuestJobs } from "./guest-jobs.ts";
@@ -62,6 +62,12 @@ function scheduleProblem(
   const read = readSchedule(spec, wallMs);
   if ("problem" in read) return { reason: "ScheduleRefused", message: read.problem };
   const { maxDataAgeSeconds } = spec;
+  const { intervalSeconds } = spec;
+  if (intervalSeconds !== undefined) {
+    if (intervalSeconds + SHOWN_EVERY_SECONDS <= (maxDataAgeSeconds ?? Infinity)) return undefined;
+    const message = `spec.maxDataAgeSeconds must exceed spec.intervalSeconds by ${SHOWN_EVERY_SECONDS} s, because the jobs' status is written that often; raise it`;
+    return { reason: "ScheduleTooRare", message };
+  }
   const pause = longestPause(read.schedule);
   if (maxDataAgeSeconds === undefined || pause <= maxDataAgeSeconds) return undefined;
   const message = `schedule "${spec.schedule}" leaves up to ${pause} s between two runs, and spec.maxDataAgeSeconds allows copies of ${maxDataAgeSeconds} s; run more often, or allow more`;

@@ -3,4 +3,5 @@ export { longestPause } from "./calendar.ts";
 export { replicationController } from "./controller.ts";
 export { dueAfter } from "./due.ts";
 export { readSchedule, storageProblem, targetOf } from "./jobs.ts";
+export { SHOWN_EVERY_SECONDS } from "./lateness.ts";
 export { showCopies } from "./metrics.ts";

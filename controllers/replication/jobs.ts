@@ -183,6 +183,7 @@ function scheduled(
       target,
       schedule,
       timeZone: spec.timeZone,
+      intervalSeconds: spec.intervalSeconds,
       suspended: spec.suspend,
       removing: false,
       lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_LOOK_MS) / 1000) : seconds(status?.lastAttemptTime),
@@ -208,7 +209,8 @@ function scheduled(
     return refuse(plan.skip, says[plan.skip]);
   }
   // A new job is due at once. Its next run is shown as the time when it was made.
-  const isScheduled = failCount === 0 && !isAhead && status?.lastAttemptTime !== undefined;
+  const isScheduled =
+    failCount === 0 && spec.intervalSeconds === undefined && !isAhead && status?.lastAttemptTime !== undefined;
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
   const nextSyncTime = Math.max(plan.runAt + delay, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {

@@ -6,6 +6,8 @@ import { parseSchedule } from "./calendar-grammar.ts";
 /** A run may take this long, or three times as long as the last one, before its copy counts as missing. */
 const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
+/** How often the status of a job with an interval is written. */
+export const SHOWN_EVERY_SECONDS = 60;
 
 /**
  * The moment from which a newer copy should be on the target, in seconds since the epoch: when the next run after the present copy has had its
@@ -16,6 +18,8 @@ export function lateFrom({ metadata, spec, status }: ReplicationJob): number | u
   if (spec.suspend || metadata.deletionTimestamp !== undefined) return undefined;
   const copied = Date.parse(status?.lastSyncTime ?? metadata.creationTimestamp ?? "") / 1000;
   if (Number.isNaN(copied)) return undefined;
+  if (spec.intervalSeconds !== undefined)
+    return copied + 2 * (spec.intervalSeconds + SHOWN_EVERY_SECONDS) + RUN_FACTOR * (status?.durationSeconds ?? 0);
   try {
     const schedule = parseSchedule(spec.schedule);
     const next = nextRun(schedule, copied, spec.timeZone);

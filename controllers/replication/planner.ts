@@ -12,6 +12,8 @@ export interface Job {
   target: string;
   schedule: Schedule;
   timeZone: string;
+  /** In place of the schedule. */
+  intervalSeconds?: number | undefined;
   suspended: boolean;
   /** The job is being removed: it runs once more at once, wherever its target is. */
   removing: boolean;
@@ -44,6 +46,7 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.failCount > 0) {
     return online(job.target) ? { runAt: retryAt(job) } : { skip: "TargetOffline" };
   }
+  if (job.intervalSeconds !== undefined) return { runAt: job.lastAttemptTime + job.intervalSeconds };
   const runAt = nextRun(job.schedule, job.lastAttemptTime, job.timeZone);
   return runAt === undefined ? { skip: "NeverFires" } : { runAt };
 }

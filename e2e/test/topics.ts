@@ -48,7 +48,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   model: { about: "the fencing model, with many faults", also: ["e2e/test/fencing.model.test.ts"] },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
-    also: ["simulator/scenarios.test.ts", "simulator/search.test.ts"],
+    also: ["simulator/scenarios.test.ts", "simulator/search.test.ts", "simulator/disks/disks.test.ts"],
   },
   properties: {
     about: "all property tests, with new seeds",

@@ -1,9 +1,18 @@
-import { Guests as GuestDrivers, GuestWatch, HostMemory } from "../../agent/guests/index.ts";
-import { type GuestParts, type NodeParts, nodeParts, type PartsOptions } from "../../agent/node-parts.ts";
-import { GuestOwner } from "../../agent/owner/index.ts";
-import { Storages } from "../../agent/storage/index.ts";
-import type { NodeUsage } from "../../crds/index.ts";
+import type { GuestWatch } from "../../agent/guests/index.ts";
+import {
+  type GuestParts,
+  guestParts,
+  type HostParts,
+  type NodeParts,
+  nodeParts,
+  type PartsOptions,
+} from "../../agent/node-parts.ts";
+import { NodeReplication, type NodeReplicationOptions } from "../../agent/replication/index.ts";
+import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { Disks } from "../disks/disks.ts";
+import { MemoryStorage } from "../disks/memory-storage.ts";
+import { PoolAccess } from "../disks/pool-access.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 import type { Usage } from "../scenario.ts";
@@ -12,6 +21,7 @@ import { GuestUnits } from "./guest-units.ts";
 
 export interface SimulatedGuests {
   readonly guests: Guests;
+  readonly disks: Disks;
   readonly machine: Process;
   readonly agent: Process;
   /** What a guest uses of its host. */
@@ -22,95 +32,73 @@ export interface SimulatedGuests {
   readonly seams: Seams;
 }
 
-/** Time that the copies of a guest take on their way, each time. */
+/** Time that a guest without volumes takes on its way, each time. */
 const SEND_MS = 1000;
 
-/** The shipped parts of the agent. Only the drivers of guests and the transfer of disks are simulated. */
+const nothing = async () => undefined;
+
+/** The shipped parts of the agent, with simulated drivers of guests and storages, and a simulated network for copies. */
 export function agentParts(options: PartsOptions, simulated: SimulatedGuests): NodeParts {
   const { starts = (given: PartsOptions) => given } = simulated.seams;
-  return nodeParts(options, (given, { caches }) => guestParts(starts(given, caches), caches, simulated));
+  return nodeParts(options, (given, host) => simulatedParts(starts(given, host.caches), host, simulated));
 }
 
-function guestParts(options: PartsOptions, caches: NodeParts["caches"], simulated: SimulatedGuests): GuestParts {
-  const { client, clock, host, log, node, namespace, permit, renewedAt, onChange } = options;
-  const storages = new Storages({ host, node, cluster: () => caches.cluster() });
-  const units = new GuestUnits({ ...simulated, node, namespace });
-  const drivers = new GuestDrivers({ host, storage: () => undefined, drivers: [units] });
-  const memory = new HostMemory(host, namespace);
-  const guests = new GuestWatch({
-    node,
-    namespace,
-    client,
-    clock,
-    log,
-    drivers,
-    memory,
-    guests: () => caches.guests(),
-    renewedAt,
-    onChange,
-  });
-  const owner = new GuestOwner({
-    clock,
-    log,
-    host,
-    node,
-    namespace,
-    drivers,
-    memory,
-    storages,
-    guest: (name) => {
-      const guest = caches.guest(name);
-      return guest === undefined ? undefined : guests.latest(guest);
+function simulatedParts(options: PartsOptions, host: HostParts, simulated: SimulatedGuests): GuestParts {
+  const { node, namespace } = options;
+  const { disks, agent } = simulated;
+  const access = new PoolAccess(disks.pool(node), agent);
+  const storage = new MemoryStorage(access);
+  const transport = disks.transfers.of(access);
+  const { consoles: _, ...parts } = guestParts(
+    {
+      ...options,
+      storageDrivers: { ZFS: () => storage },
+      guestDrivers: [new GuestUnits({ ...simulated, node, namespace })],
+      replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
     },
-    isAdopted: () => caches.continues(),
-    twinsOf: (name) => caches.twinsOf(name),
-    permit,
-    ...transfers(node, simulated),
-    claim: () => () => undefined,
-  });
+    host,
+  );
   return {
-    storages,
-    drivers,
+    ...parts,
+    // These look at the real machine.
     machines: { look: async () => ({ architecture: "x86_64" }), offer: undefined },
-    media: { look: async () => undefined, close: async () => undefined },
+    media: { look: nothing, close: nothing },
     health: { check: () => undefined },
-    guests,
-    owner,
+    sleep: { look: nothing },
     load: {
-      measure: async () => undefined,
+      measure: nothing,
       get usage() {
-        return usageOf(guests, simulated);
+        return usageOf(parts.guests, simulated);
       },
     },
-    replication: {
-      tick: () => undefined,
-      serve: async () => undefined,
-      close: async () => undefined,
-      endpoint: undefined,
-    },
-    recoveryPoints: { look: async () => undefined, close: async () => undefined },
-    sleep: { look: async () => undefined },
+    // A world without volumes spares their watches.
+    ...(disks.writers.size === 0 && {
+      replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
+      recoveryPoints: { look: nothing, close: nothing },
+    }),
   };
 }
 
-type Transfers = Pick<ConstructorParameters<typeof GuestOwner>[0], "abortReceives" | "sendVolumes" | "sendLast">;
+/** The move of a guest without volumes takes its time too, and fails as the scenario says. */
+class SimulatedReplication extends NodeReplication {
+  readonly #node: string;
+  readonly #simulated: SimulatedGuests;
 
-/** Disks take their time to another host, and fail as the scenario says. */
-function transfers(node: string, simulated: SimulatedGuests): Transfers {
-  const { agent, machine } = simulated;
-  return {
-    abortReceives: async () => undefined,
-    sendVolumes: async ({ metadata: { name } }, target) => {
-      await agent.sleep(SEND_MS);
-      const isRefused = simulated.guests.runsOn(name, node) && !simulated.guests.move(name, node);
-      if (isRefused || !simulated.reaches(target) || !machine.runs)
-        throw new QuorateError("RunFailed", `the copies of ${name} do not come to ${target}`);
-    },
-    sendLast: async () => {
-      await agent.sleep(SEND_MS);
-      return [];
-    },
-  };
+  constructor(options: NodeReplicationOptions, simulated: SimulatedGuests) {
+    super(options);
+    this.#node = options.node;
+    this.#simulated = simulated;
+  }
+
+  override async sendVolumes(guest: Guest, target: string, signal: AbortSignal): Promise<void> {
+    const { agent, machine, guests, disks, reaches } = this.#simulated;
+    const { name } = guest.metadata;
+    if (disks.writers.has(name)) return super.sendVolumes(guest, target, signal);
+    await agent.sleep(SEND_MS);
+    const isRefused = guests.runsOn(name, this.#node) && !guests.move(name, this.#node);
+    if (isRefused || !reaches(target) || !machine.runs)
+      throw new QuorateError("RunFailed", `the copies of ${name} do not come to ${target}`);
+  }
 }
 
 /** The scheduler counts guests by what they use. What else a host uses is not simulated. */

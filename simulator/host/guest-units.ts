@@ -2,12 +2,14 @@ import {
   type GuestDriver,
   type GuestProcess,
   type GuestStatus,
+  type StartOptions,
   type Suspects,
   serviceProcess,
 } from "../../agent/guests/index.ts";
 import type { Guest } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import type { Disks } from "../disks/disks.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
 
@@ -19,6 +21,7 @@ const PANICKED = { reason: "Panicked", message: "its kernel panicked, as the sce
 
 export interface GuestUnitsParts {
   readonly guests: Guests;
+  readonly disks: Disks;
   readonly node: string;
   readonly namespace: string;
   /** Its systemd does what it was told, whatever becomes of the agent. */
@@ -48,7 +51,9 @@ export class GuestUnits implements GuestDriver {
     });
   }
 
-  start({ name }: GuestProcess): Promise<void> {
+  async start({ name }: GuestProcess, { launch }: StartOptions): Promise<void> {
+    // It records where the newest data are.
+    if (this.#parts.disks.writers.has(name)) await launch?.();
     return this.#told(this.#start(name));
   }
 
@@ -57,12 +62,13 @@ export class GuestUnits implements GuestDriver {
   }
 
   async #start(name: string): Promise<void> {
-    const { guests, node, machine, onStarted } = this.#parts;
+    const { guests, disks, node, machine, onStarted } = this.#parts;
     await machine.sleep(START_MS);
-    const started = guests.start(name, node);
+    const started = disks.canOpen(name, node) && guests.start(name, node);
     if (started === "hangs") await machine.sleep(START_LIMIT_MS);
     if (started !== true) throw new QuorateError("StartFailed", `${name} does not start, as the scenario says`);
     onStarted(name);
+    disks.started(name, node);
     const [since, panicsAfter] = [guests.startedAt(name, node), guests.panicsAfter(name, node)];
     if (panicsAfter === undefined) return;
     void machine.sleep(panicsAfter).then(() => {
@@ -71,10 +77,13 @@ export class GuestUnits implements GuestDriver {
   }
 
   async #stop(name: string): Promise<void> {
-    const { guests, node, machine } = this.#parts;
+    const { guests, disks, node, machine } = this.#parts;
     if (!guests.runsOn(name, node)) return;
     await machine.sleep(STOP_MS);
-    if (!guests.stop(name, node)) throw new QuorateError("StopFailed", `${name} does not stop, as the scenario says`);
+    if (!guests.runsOn(name, node)) return;
+    if (disks.isStuck(name, node) || !guests.stop(name, node))
+      throw new QuorateError("StopFailed", `${name} does not stop, as the scenario says`);
+    disks.stopped(name, node);
   }
 
   /** The agent hears what became of it, if it is there still. */

@@ -8,6 +8,7 @@ import type { Logger } from "../../lib/log.ts";
 import { ApiLink } from "../api/api-link.ts";
 import type { MemoryApi } from "../api/memory-api.ts";
 import type { Corosync } from "../corosync.ts";
+import type { Disks } from "../disks/disks.ts";
 import type { Guests } from "../guests.ts";
 import type { Network } from "../network.ts";
 import { Process } from "../process.ts";
@@ -34,6 +35,7 @@ export interface NodeParts {
   readonly network: Network;
   readonly corosync: Corosync;
   readonly guests: Guests;
+  readonly disks: Disks;
   readonly random: Random;
   readonly log: Logger;
   readonly capacity: { readonly cpu: number; readonly memoryBytes: number };
@@ -209,6 +211,7 @@ export class SimulatedNode {
       (options) => {
         const parts = agentParts(options, {
           guests,
+          disks: this.#parts.disks,
           machine,
           agent: process,
           usage,

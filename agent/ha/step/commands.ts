@@ -118,7 +118,10 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
   if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
   if (!watchdog.armed) return refuseUnguarded(id, command.uid, world);
-  return { events: [lrmEvent("start.begin", id, {})], effects: [{ type: "start", guest: id, uid: command.uid }] };
+  return {
+    events: [lrmEvent("start.begin", id, {})],
+    effects: [{ type: "start", guest: id, uid: command.uid, ...(command.data && { data: command.data }) }],
+  };
 }
 
 /**

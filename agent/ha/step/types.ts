@@ -2,7 +2,7 @@
  * Input and output of `lrmStep`. The LRM is the HA part of a node's agent. It holds the node's Lease while HA guests may run here, and carries
  * out the commands of the CRM. Everything is plain data. Times are milliseconds of one monotonic clock of the caller.
  */
-import type { DecidedState, HAOutcome as Outcome } from "../../../crds/index.ts";
+import type { ChosenData, DecidedState, HAOutcome as Outcome } from "../../../crds/index.ts";
 import type { EventKind } from "./event-data.ts";
 import type { LrmPolicy } from "./policy.ts";
 
@@ -18,7 +18,12 @@ export interface LrmGuestView {
   readonly state: DecidedState;
   readonly node: string;
   readonly target?: string;
-  readonly command: { readonly uid: string; readonly target?: string; readonly stopTimeoutSeconds?: number };
+  readonly command: {
+    readonly uid: string;
+    readonly target?: string;
+    readonly stopTimeoutSeconds?: number;
+    readonly data?: ChosenData;
+  };
   readonly maxRestarts: number;
   /** Work for guests with a higher one begins first. Absent: 0. */
   readonly priority?: number;
@@ -194,7 +199,7 @@ export type LrmEffect =
   | { readonly type: "disarmWatchdog"; readonly cause: "disarm" | "idle" | "shutdown" }
   /** The lease was lost to another: the host must reset. */
   | { readonly type: "expireWatchdog"; readonly why: string }
-  | { readonly type: "start"; readonly guest: string; readonly uid: string }
+  | { readonly type: "start"; readonly guest: string; readonly uid: string; readonly data?: ChosenData }
   | {
       readonly type: "stop";
       readonly guest: string;

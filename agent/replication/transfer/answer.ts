@@ -3,6 +3,7 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
 import type { Host } from "../../host/index.ts";
 import {
+  asStamp,
   checkedJob,
   inspectVolumes,
   type ReplicationStorage,
@@ -36,10 +37,14 @@ export interface ServedVolumes {
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
   /** What a stream to this address of the node shares with other streams. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
+  /** Resolves when the node has reported its disks. A guest's last data are acknowledged only then. */
+  readonly report?: () => Promise<void>;
   /** A branch was kept. */
   readonly onKept?: () => void;
   readonly log: Logger;
   readonly clock?: Clock;
+  /** For a transport without processes and sockets. */
+  readonly receiveStream?: typeof receiveStream;
 }
 
 /** A change of a volume that is under way. */
@@ -70,7 +75,7 @@ export async function answer(
     for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
       await requireAllowed(options.mayList, "be told of", vmid, peer);
     const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options));
-    return states.map(({ id: _, ...state }) => state);
+    return states.map(({ id: _, stamp: _own, ...state }) => state);
   }
 
   const volume = located(request.volume, options);
@@ -89,12 +94,19 @@ export async function answer(
   switch (request.op) {
     case "receive": {
       const { stream, marks, volume: sent } = request;
-      const arrival = { job, guest: sent.guest, marks };
+      const arrival = { job, guest: sent.guest, marks, stamp: asStamp(request.stamp) };
       const incoming = socket === undefined ? framed(connection, request, limit) : bare(connection, socket);
-      return await exclusively(volume, receives, (signal) =>
-        receiveStream({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, incoming }),
+      const receive = options.receiveStream ?? receiveStream;
+      const bytes = await exclusively(volume, receives, (signal) =>
+        receive({ host: options.host, storage, connection, volume, stream, arrival, signal, admit, incoming }),
       );
+      if (arrival.stamp?.final) await options.report?.();
+      return bytes;
     }
+    case "confirm":
+      await exclusively(volume, receives, () => storage.stamp(volume, asStamp(request.stamp), request.version));
+      if (request.stamp.final) await options.report?.();
+      return {};
     case "discard":
       return storage.discard(volume, job, request.versions);
     case "roll-back":

@@ -2,7 +2,7 @@ import { isIP, type TcpSocketConnectOpts } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import type { GuestVolume, JobId, VersionRef, VolumeState } from "../../storage/index.ts";
+import type { GuestVolume, JobId, Stamp, VersionRef, VolumeState } from "../../storage/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
 import type { Compression } from "./compression.ts";
 import { Connection } from "./connection.ts";
@@ -80,7 +80,7 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async receive(stream: VolumeStream): Promise<number> {
-    const { job, volume, step, marks, signal } = stream;
+    const { job, volume, step, marks, stamp, signal } = stream;
     const { compression = "Auto", sharedLimit, isInsecure } = this.#peer;
     const request: Request = {
       op: "receive",
@@ -93,6 +93,7 @@ export class TransferClient implements ReplicationTarget {
         ...(step.removesEmpty ? { removesEmpty: true } : {}),
       },
       ...(marks === undefined ? {} : { marks }),
+      ...(stamp === undefined ? {} : { stamp }),
       paced: true,
       ...(compression === "None" ? {} : { zstd: true }),
     };
@@ -117,6 +118,10 @@ export class TransferClient implements ReplicationTarget {
     versions: readonly VersionRef[],
   ): Promise<{ kept: readonly string[] }> {
     return this.#ask({ op: "discard", job, volume, versions: versions.map(refOf) });
+  }
+
+  async confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void> {
+    await this.#ask({ op: "confirm", job, volume, version: refOf(version), stamp });
   }
 
   async rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void> {

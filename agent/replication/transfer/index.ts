@@ -1,7 +1,8 @@
 /** Transfers of volumes between agents: client, server and admission. */
 export { Admission, type Verdict } from "./admission.ts";
-export { TransferClient } from "./client.ts";
+export { answer, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
+export { TransferClient, type TransferPeer } from "./client.ts";
 export type { TlsIdentity } from "./identity.ts";
-export { DEFAULT_PORT } from "./protocol.ts";
+export { DEFAULT_PORT, type Request, type Result } from "./protocol.ts";
 export { type Limit, RateLimit } from "./rate-limit.ts";
 export { startTransferServer, type TransferServer } from "./server.ts";

@@ -34,6 +34,8 @@ const volume = record({
 const versionRef = record({ id: versionId, name: text });
 const mark = record({ node, id: optional(versionId), also: optional(only(true)) });
 
+const stamp = record({ run: number, sequence: number, final: optional(only(true)), dataTime: text });
+
 const operation = record({ op: text });
 const failure = record({ reason: text, message: text, class: optional(text) });
 
@@ -51,6 +53,7 @@ const REQUESTS = {
       removesEmpty: optional(only(true)),
     }),
     marks: optional(list(mark)),
+    stamp: optional(stamp),
     /** Asks to send it in the clear: see `plain-streams.ts`. An older agent does not know this, and takes it over TLS. */
     bare: optional(only(true)),
     /** Offers to compress it: see `compression.ts`. */
@@ -58,6 +61,8 @@ const REQUESTS = {
     /** The sender heeds `upTo` of a `Report`. */
     paced: optional(only(true)),
   }),
+  /** The copy's newest version still has all data. Sent only to agents that describe versions with their stamps. */
+  confirm: record({ job: text, volume, version: versionRef, stamp }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
   "branch-off": record({ job: text, volume, to: versionRef }),
@@ -73,6 +78,7 @@ const version = record({
   createdAt: number,
   holds: number,
   newestOn: optional(list(text)),
+  stamp: optional(stamp),
 });
 const state = record({
   exists: boolean,
@@ -92,6 +98,7 @@ const state = record({
 const RESULTS = {
   describe: list(state),
   receive: number,
+  confirm: record({}),
   discard: record({ kept: list(text) }),
   "roll-back": record({}),
   "branch-off": record({ kept: text }),

@@ -1,3 +1,4 @@
+import { QuorateError } from "../../../lib/errors.ts";
 import { makerOf, type VolumeState } from "../../storage/index.ts";
 import type { Dialect } from "./dialect.ts";
 import type { Request, Result, WireVolume } from "./protocol.ts";
@@ -101,6 +102,8 @@ function writeRequest(request: Request): object {
       return { op: request.op, ...common };
     case "remove":
       return { op: "destroy-replica", ...common };
+    case "confirm":
+      throw new QuorateError("ProtocolError", "version 1 of the transfer protocol has no confirmations");
   }
 }
 

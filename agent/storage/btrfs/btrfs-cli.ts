@@ -87,11 +87,12 @@ export class BtrfsCli {
    * Times of files would not tell: after a power cut they may be older than the data.
    * @param scratch a folder that is removed before and after
    */
-  async writtenBytes(path: string, snapshot: string, scratch: string): Promise<number> {
+  async writtenBytes(path: string, snapshot: string, scratch: string, isReadOnly = false): Promise<number> {
     await this.destroy(scratch);
     try {
-      await this.snapshot(path, `${scratch}/now`);
-      await this.#run("btrfs", "send", "--no-data", "-p", snapshot, "-f", `${scratch}/changes`, `${scratch}/now`);
+      await (isReadOnly ? this.host.folders.make(scratch, 0o700) : this.snapshot(path, `${scratch}/now`));
+      const now = isReadOnly ? path : `${scratch}/now`;
+      await this.#run("btrfs", "send", "--no-data", "-p", snapshot, "-f", `${scratch}/changes`, now);
       const changes = await this.#run("btrfs", "receive", "--dump", "-f", `${scratch}/changes`);
       return changes
         .split("\n")
@@ -103,6 +104,13 @@ export class BtrfsCli {
     } finally {
       await this.destroy(scratch);
     }
+  }
+
+  /** The transactions in which a subvolume was made, and in which it last changed. A snapshot of it counts as a change. */
+  async generations(path: string): Promise<{ made: number; changed: number }> {
+    const shown = await this.#run("btrfs", "subvolume", "show", path);
+    const number = (name: string) => Number(new RegExp(`^\\s*${name}:\\s+(\\d+)$`, "m").exec(shown)?.[1]);
+    return { made: number("Gen at creation"), changed: number("Generation") };
   }
 
   /** Returns when all changes of the file system would outlast a power cut. */

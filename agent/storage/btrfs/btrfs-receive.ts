@@ -25,7 +25,7 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
   const checked = new StreamCheck(id, stream);
 
-  const commit = async ({ job, guest, marks = [] }: Arrival) => {
+  const commit = async ({ job, guest, marks = [], stamp }: Arrival) => {
     const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
     const { name } = checked;
     await requireWhole(btrfs, inbox, name, to);
@@ -39,7 +39,7 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
       await btrfs.snapshot(`${inbox}/${name}`, into.version(name));
       return withMarks(
         id,
-        withVersion({ ...record, ...says }, { id: to, name, heldBy: [checkedMaker(id, name)] }),
+        withVersion({ ...record, ...says }, { id: to, name, heldBy: [checkedMaker(id, name)], stamp }),
         marks,
       );
     });
@@ -60,7 +60,7 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
 }
 
 /** Btrfs takes a difference to any snapshot. But what the volume has after the base would be lost. */
-async function requireEndsWith(
+export async function requireEndsWith(
   btrfs: BtrfsCli,
   volume: BtrfsVolume,
   record: VolumeRecord,

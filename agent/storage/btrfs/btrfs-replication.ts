@@ -2,10 +2,11 @@ import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../lib/errors.ts";
 import { checkedJob, checkedMaker, type JobId, makerOf, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import type { Stamp } from "../stamp.ts";
 import type { CopyMark, VersionRef } from "../version.ts";
 import { type BtrfsCli, btrfsFailure } from "./btrfs-cli.ts";
 import type { BtrfsKept } from "./btrfs-kept.ts";
-import { receive } from "./btrfs-receive.ts";
+import { receive, requireEndsWith } from "./btrfs-receive.ts";
 import {
   BtrfsVolume,
   holdsForeignData,
@@ -31,15 +32,54 @@ export class BtrfsReplication implements ReplicationStorage {
     return false;
   }
 
-  async snapshot(ids: readonly VolumeId[], name: string, job: JobId): Promise<void> {
+  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     if (ids.some((id) => makerOf(id, name) !== job))
       throw new QuorateError("NotOurs", `snapshot ${JSON.stringify(name)} is not named after job ${job}`);
     for (const volume of ids.map((id) => this.#volume(id)))
       await volume.change(async (record) => {
         await this.#btrfs.snapshot(volume.live, volume.version(name));
         const { uuid } = await this.#btrfs.show(volume.version(name));
-        return withVersion(record, { id: uuid, name, heldBy: [] });
+        return withVersion(record, { id: uuid, name, heldBy: [], stamp });
       });
+  }
+
+  stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+    const volume = this.#volume(id);
+    return volume.change((record) => {
+      if (version === undefined) return { ...record, stamp };
+      const stamped = upTo(volume, record, version).at(-1);
+      return { ...record, versions: record.versions.map((each) => (each === stamped ? { ...each, stamp } : each)) };
+    });
+  }
+
+  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
+    const btrfs = this.#btrfs;
+    const volume = this.#volume(id);
+    const { versions = [] } = (await volume.read()) ?? {};
+    const newest = versions.at(-1);
+    if (newest === undefined || !versions.some((version) => version.id === since.id)) return false;
+    await btrfs.sync(volume.live);
+    const [live, last] = await Promise.all(
+      [volume.live, volume.version(newest.name)].map((path) => btrfs.generations(path)),
+    );
+    if (live === undefined || live.changed !== last?.made) return false;
+    if (newest.id === since.id) return true;
+    const [from, to] = [volume.version(since.name), volume.version(newest.name)];
+    return (await btrfs.writtenBytes(to, from, volume.staging("compare"), true)) === 0;
+  }
+
+  becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+    const volume = this.#volume(id);
+    return volume.change(async (record) => {
+      if (record.replicaOf !== undefined) return record;
+      if (record.versions.at(-1)?.id !== newest.id)
+        throw new QuorateError(
+          "TargetModified",
+          `${volume.path} has a snapshot after ${newest.name}, so it is no copy`,
+        );
+      await requireEndsWith(this.#btrfs, volume, record, newest.id);
+      return { ...record, replicaOf: checkedJob(job, id.vmid) };
+    });
   }
 
   send(id: VolumeId, { from, to }: Step): Command {

@@ -23,12 +23,12 @@ import type { BtrfsCli } from "./btrfs-cli.ts";
 /** Below the storage's path: what is not complete yet, or not any more. */
 export const STAGING = ".quorate-staging";
 
-export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "createdAt" | "newestOn"> {
+export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "createdAt" | "newestOn" | "stamp"> {
   readonly heldBy: readonly JobId[];
 }
 
 /** The content of `volume.json`. */
-export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt"> {
+export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp"> {
   readonly incarnation: string;
   /** The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept branch. */
   readonly endedLive?: string | undefined;
@@ -185,7 +185,7 @@ export function versionsOf(id: VolumeId, { versions }: VolumeRecord): Version[] 
 /** Btrfs does not send the time of a snapshot. So it is taken from the name, on every node. */
 export function withVersion(
   record: VolumeRecord,
-  version: Pick<StoredVersion, "id" | "name" | "heldBy">,
+  version: Pick<StoredVersion, "id" | "name" | "heldBy" | "stamp">,
 ): VolumeRecord {
   const stored = { ...version, order: record.next, createdAt: timeInName(version.name) / 1000 };
   return { ...record, next: record.next + 1, versions: [...record.versions, stored] };

@@ -1,9 +1,11 @@
+import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
+import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
@@ -94,13 +96,24 @@ export class BtrfsStorage implements StorageDriver {
   /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */
   async deactivate(): Promise<void> {}
 
+  async destroy(id: VolumeId): Promise<void> {
+    const volume = this.#volume(id);
+    for (const purpose of ["receive", "keep", "remove"] as const) await this.#btrfs.destroy(volume.staging(purpose));
+    if (await this.#btrfs.host.folders.isThere(volume.path)) await volume.destroy();
+  }
+
+  health(): Promise<StorageState> {
+    return folderHealth(this.#btrfs.host, this.#path, "btrfs");
+  }
+
   inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
     return Promise.all(
       ids.map(async (id) => {
         const record = await this.#volume(id).read();
         if (record === undefined) return { id, exists: false, versions: [] };
-        const { next: _next, endedLive: _ended, ...said } = record;
-        return { ...said, id, exists: true, versions: versionsOf(id, record) };
+        const { next: _next, endedLive: _ended, stamp, ...said } = record;
+        const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
+        return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
       }),
     );
   }

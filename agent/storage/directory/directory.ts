@@ -1,8 +1,18 @@
+import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, suitsDirectIo } from "../../host/index.ts";
-import { askAboutFile, DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
+import {
+  askAboutFile,
+  COPY_TIMEOUT_MS,
+  DISK_FILE,
+  ensureDiskFile,
+  fileSize,
+  growDiskFile,
+  isWritable,
+} from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
+import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -71,6 +81,17 @@ export class DirectoryStorage implements StorageDriver {
   }
 
   async deactivate(): Promise<void> {}
+
+  /** The uid goes last, so that the rest of an interrupted removal still names its guest. */
+  async destroy(id: VolumeId): Promise<void> {
+    await this.#requireRoot();
+    for (const path of [`${this.#directory(id)}/${DISK_FILE}`, this.#directory(id)])
+      await this.#host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });
+  }
+
+  health(): Promise<StorageState> {
+    return folderHealth(this.#host, this.#path);
+  }
 
   async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
     await this.#requireRoot();

@@ -8,6 +8,7 @@ import {
   type GuestVolume,
   isVersionId,
   type ReplicationStorage,
+  type Stamp,
   type Step,
   type StorageDriver,
   type Version,
@@ -30,7 +31,7 @@ export interface StoragesUnderTest {
 /** What every storage driver has to do, and every one that can be replicated. To be called in a test file of the driver. */
 export const storageConformance = suite("a storage", volumes);
 /** For what drivers with `replication` do beyond that. */
-export const replicationConformance = suite("replication of a storage", copies, keeping);
+export const replicationConformance = suite("replication of a storage", copies, keeping, lineage);
 /** For drivers with `branches`. */
 export const branchConformance = suite("kept branches of a storage", branches);
 
@@ -143,7 +144,12 @@ async function versionsOf(driver: StorageDriver, volume: GuestVolume): Promise<r
 const ids = (versions: readonly Version[]) => versions.map(({ id }) => id);
 
 /** What two agents do, without them. @param cutAt so many bytes of the stream arrive */
-export async function carry(on: StoragesUnderTest, volume: GuestVolume, step: Step, cutAt = Number.POSITIVE_INFINITY) {
+export async function carry(
+  on: StoragesUnderTest,
+  volume: GuestVolume,
+  step: Step & { to: { stamp?: Stamp | undefined } },
+  cutAt = Number.POSITIVE_INFINITY,
+) {
   const { command, args } = replicationOf(on.here).send(volume, step);
   const sender = on.host.spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
   const stream = (await buffer(sender.stdout ?? assert.fail())).subarray(0, cutAt);
@@ -162,7 +168,7 @@ export async function carry(on: StoragesUnderTest, volume: GuestVolume, step: St
     receiver.stdin?.end(stream);
     assert.equal(await code, 0, "the receiving command failed");
     const { vmid, guest } = volume;
-    await receiving.commit({ job: job(vmid), guest, marks: [{ node: "n1", id: step.to.id }] });
+    await receiving.commit({ job: job(vmid), guest, marks: [{ node: "n1", id: step.to.id }], stamp: step.to.stamp });
   } catch (error) {
     await receiving.discard();
     throw error;
@@ -313,6 +319,50 @@ function keeping(on: () => StoragesUnderTest): void {
     await carry(on(), root, { to: third });
     assert.notEqual(await storage.setAside(root, Date.UTC(2026, 10, 22)), kept);
     assert.equal((await there.inspect([root]))[0]?.exists, false);
+  });
+}
+
+function lineage(on: () => StoragesUnderTest): void {
+  const ran = { run: 4, sequence: 0, dataTime: "2026-11-21T00:00:00Z" };
+  const last = { run: 4, sequence: 7, final: true, dataTime: "2026-11-21T01:00:00Z" } as const;
+  const stamps = async (driver: StorageDriver, volume: GuestVolume) => {
+    const [state] = await driver.inspect([volume]);
+    return [state?.stamp, ...(state?.versions.map(({ stamp }) => stamp) ?? [])];
+  };
+
+  it("stores the stamps of disks and versions, and shows that of a disk only while it is no copy", async () => {
+    const { here, there } = on();
+    const { root } = await made(on(), 141);
+    await replicationOf(here).stamp(root, ran);
+    await snapshot(here, root, 1);
+    await replicationOf(here).snapshot([root], "quorate-141-0-20261122T000000Z", job(141), last);
+    assert.deepEqual(await stamps(here, root), [ran, undefined, last]);
+    const to = (await versionsOf(here, root)).at(-1) ?? assert.fail();
+    await carry(on(), root, { to });
+    const later = { ...last, dataTime: "2026-11-21T02:00:00Z" };
+    assert.deepEqual(await stamps(there, root), [undefined, last]);
+    await assert.rejects(replicationOf(there).stamp(root, later, { ...to, id: "1" }), { reason: "DataMissing" });
+    await replicationOf(there).stamp(root, later, to);
+    await replicationOf(there).stamp(root, last);
+    assert.deepEqual(await stamps(there, root), [undefined, later]);
+    await there.activate(root, root.guest);
+    assert.deepEqual(await stamps(there, root), [last, later]);
+    await replicationOf(there).stamp(root, undefined);
+    assert.deepEqual(await stamps(there, root), [undefined, later]);
+  });
+
+  it("turns a disk into a copy and back, and destroys a volume whose versions are held", async () => {
+    const { here, host } = on();
+    const { root } = await made(on(), 142);
+    const [first, second] = [await snapshot(here, root, 1), await snapshot(here, root, 2)];
+    await assert.rejects(replicationOf(here).becomeCopy(root, job(142), first), { reason: "TargetModified" });
+    await replicationOf(here).becomeCopy(root, job(142), second);
+    assert.equal((await here.inspect([root]))[0]?.replicaOf, job(142));
+    assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "first");
+    await replicationOf(here).hold(root, job(142), [first.name]);
+    for (const _ of [1, 2]) await here.destroy?.(root);
+    assert.equal((await here.inspect([root]))[0]?.exists, false);
+    assert.equal((await here.health?.()) ?? "Available", "Available");
   });
 }
 

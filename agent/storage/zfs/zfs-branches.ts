@@ -2,7 +2,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
 import { checkedUid, type JobId, type VolumeId } from "../names.ts";
 import type { VersionRef } from "../version.ts";
-import { asOptions, GUEST_PROPERTY, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
+import { asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { datasetOf, isKept, keptOf, STAGING, stagedOf } from "./zfs-names.ts";
@@ -95,6 +95,21 @@ export class ZfsBranches {
     await this.letGo(id);
   }
 
+  /** See `StorageDriver.destroy`. Never -R: a clone may be another guest's disk. */
+  async destroyVolume(id: VolumeId): Promise<void> {
+    await this.finish(id);
+    await this.#staging.discard(id);
+    await this.letGo(id);
+    const dataset = datasetOf(this.#dataset, id);
+    const known = await this.#zfs.properties([dataset]);
+    const own = known.get(dataset);
+    if (own === undefined) return;
+    await this.#format.close(dataset, own);
+    await dropPartial(this.#zfs, dataset, own);
+    await this.#holds.releaseAll(snapshotsIn(known));
+    await this.#zfs.change("destroy", "-r", dataset);
+  }
+
   /**
    * Releases our holds on copies that were set aside. They have some after an interrupted `branchOff`, or after they took over the copy's
    * history.
@@ -102,10 +117,7 @@ export class ZfsBranches {
   async letGo(id: VolumeId): Promise<void> {
     const here = await this.#zfs.datasets(this.#dataset, 1);
     const known = await this.#zfs.properties([...here].filter((dataset) => isKept(this.#dataset, id, dataset)));
-    const snapshots = [...known].filter(([name]) => name.includes("@"));
-    await this.#holds.releaseAll(
-      snapshots.map(([snapshot, of]) => ({ snapshot, holds: Number(of.get("userrefs")?.value ?? 0) })),
-    );
+    await this.#holds.releaseAll(snapshotsIn(known));
   }
 
   /** The staged dataset of the volume, if no dataset has the volume's name. */
@@ -114,6 +126,11 @@ export class ZfsBranches {
     const here = await this.#zfs.datasets(this.#dataset, 2);
     return here.has(staged) && !here.has(datasetOf(this.#dataset, id)) ? staged : undefined;
   }
+}
+
+function snapshotsIn(known: ReadonlyMap<string, Properties>): { snapshot: string; holds: number }[] {
+  const snapshots = [...known].filter(([name]) => name.includes("@"));
+  return snapshots.map(([snapshot, of]) => ({ snapshot, holds: Number(of.get("userrefs")?.value ?? 0) }));
 }
 
 /** @throws QuorateError DataMissing */

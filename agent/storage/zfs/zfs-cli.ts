@@ -19,6 +19,8 @@ export const GUEST_PROPERTY = "dev.quorate:guest";
 export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
 /** On a dataset: the transaction of the snapshot from which a guest went on here. */
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
+/** On a dataset or a snapshot: its `Stamp`, as JSON. */
+export const STAMP_PROPERTY = "dev.quorate:stamp";
 
 /** On a kept branch: it was the guest's disk until a person put another branch in its place. */
 export const REPLACED_PROPERTY = "dev.quorate:replaced";
@@ -192,6 +194,7 @@ export class ZfsCli {
       GUEST_PROPERTY,
       NEWEST_ON_PROPERTY,
       TOOK_OVER_PROPERTY,
+      STAMP_PROPERTY,
       AUTO_SNAPSHOT_PROPERTY,
       ...more,
       ...(openZfs ? ["volmode,receive_resume_token,encryptionroot,keystatus,written,encryption"] : []),
@@ -209,6 +212,17 @@ export class ZfsCli {
       );
     }
     return parseProperties(stdout);
+  }
+
+  /** The state of the pool that the dataset is in, such as ONLINE, DEGRADED or SUSPENDED. */
+  async poolHealth(dataset: string): Promise<string> {
+    const [pool = ""] = dataset.split("/");
+    return (await this.#run(["list", "-H", "-o", "health", pool], QUERY_TIMEOUT_MS, [0], "zpool")).stdout.trim();
+  }
+
+  /** Returns when all writes to the dataset's pool are on its disks. OpenZFS only. */
+  async syncPool(dataset: string): Promise<void> {
+    await this.#run(["sync", dataset.split("/")[0] ?? ""], QUERY_TIMEOUT_MS, [0], "zpool");
   }
 
   /** Used and free bytes of the pool that the dataset is in. */

@@ -22,6 +22,7 @@ import {
   type ZfsCli,
 } from "./zfs-cli.ts";
 import { copyZvol } from "./zfs-formats.ts";
+import { stampSetting } from "./zfs-marks.ts";
 import { datasetOf, keptOf, STAGING } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf, stateOf } from "./zfs-state.ts";
@@ -71,7 +72,7 @@ export class ZfsKept implements KeptBranches {
     const { host, format, staging } = this.#parts;
     const dataset = datasetOf(this.#dataset, id);
     const known = await this.#zfs.properties([dataset]);
-    const { versions, guest, tookOverAt } = stateOf(id, dataset, known);
+    const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
     // No job has this id. So the next run after the end of the branch removes the snapshot.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
@@ -81,7 +82,10 @@ export class ZfsKept implements KeptBranches {
     }
     // A device has no file to rename. So a clone is written, and takes the volume's place when it is complete.
     const staged = await staging.prepare(id);
-    const history = tookOverAt === undefined ? {} : { [TOOK_OVER_PROPERTY]: String(tookOverAt) };
+    const history = {
+      ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
+      ...stampSetting(stamp),
+    };
     await this.#zfs.change("clone", ...asOptions({ ...format.inUse, ...ofGuest(guest), ...history }), snapshot, staged);
     await copyZvol(this.#zfs, host, staged, source).catch(async (error: unknown) => {
       await staging.discard(id);

@@ -1,11 +1,16 @@
 import { marked } from "../guarantee.ts";
+import type { Stamp } from "../stamp.ts";
 import type { CopyMark, Version } from "../version.ts";
-import { NEWEST_ON_PROPERTY, type Properties } from "./zfs-cli.ts";
+import { NEWEST_ON_PROPERTY, type Properties, type Settings, STAMP_PROPERTY } from "./zfs-cli.ts";
 
 /** The nodes whose newest copy the snapshot with these properties is. */
 export function markedNodes(properties: Properties): string[] {
   const mark = properties.get(NEWEST_ON_PROPERTY);
   return mark?.local === true ? mark.value.split(",").filter((node) => node !== "") : [];
+}
+
+export function stampSetting(stamp: Stamp | undefined): Settings {
+  return stamp === undefined ? {} : { [STAMP_PROPERTY]: JSON.stringify(stamp) };
 }
 
 /** The commands, in their order, that make the marks true on the snapshots of a dataset. */

@@ -3,7 +3,7 @@ import { checkedJob, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
-import { markCommands } from "./zfs-marks.ts";
+import { markCommands, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
@@ -110,7 +110,8 @@ export class ZfsReceiver {
   }
 
   /** Turns the received dataset into the job's copy. */
-  async #finish(id: VolumeId, dataset: string, to: string, { job, guest, marks = [] }: Arrival): Promise<void> {
+  async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival): Promise<void> {
+    const { job, guest, marks = [], stamp } = arrival;
     const { zfs, holds, format } = this.#parts;
     checkedJob(job, id.vmid);
     const properties = await zfs.properties([dataset]);
@@ -123,6 +124,7 @@ export class ZfsReceiver {
     requireNothingOfItsOwn(dataset, properties);
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
+    await zfs.set(`${dataset}@${received.name}`, undefined, stampSetting(stamp));
     // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
     if (received.job !== undefined) await holds.hold(received.job, `${dataset}@${received.name}`);
     for (const command of markCommands(dataset, versions, marks)) await zfs.change(...command);

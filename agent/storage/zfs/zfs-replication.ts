@@ -2,11 +2,20 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
 import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
 import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import type { Stamp } from "../stamp.ts";
 import type { CopyMark, Version, VersionRef } from "../version.ts";
 import { requireVersion, type ZfsBranches } from "./zfs-branches.ts";
-import { type ZfsCli, zfsFailure } from "./zfs-cli.ts";
+import {
+  AUTO_SNAPSHOT_PROPERTY,
+  asOptions,
+  REPLICA_PROPERTY,
+  STAMP_PROPERTY,
+  type ZfsCli,
+  zfsFailure,
+} from "./zfs-cli.ts";
+import type { ZfsFormat } from "./zfs-formats.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
-import { markCommands } from "./zfs-marks.ts";
+import { markCommands, stampSetting } from "./zfs-marks.ts";
 import { datasetOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
@@ -22,6 +31,7 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #dataset: string;
   readonly #volumes: Pick<StorageDriver, "inspect">;
   readonly #holds: ZfsHolds;
+  readonly #format: ZfsFormat;
   readonly #branches: ZfsBranches;
   readonly #receiver: ZfsReceiver;
 
@@ -30,6 +40,7 @@ export class ZfsReplication implements ReplicationStorage {
     this.#dataset = parts.dataset;
     this.#volumes = parts.volumes;
     this.#holds = parts.holds;
+    this.#format = parts.format;
     this.#branches = branches;
     this.#receiver = new ZfsReceiver({ ...parts, branches });
   }
@@ -38,12 +49,46 @@ export class ZfsReplication implements ReplicationStorage {
     return (await this.#zfs.features()).atomicSnapshots;
   }
 
-  async snapshot(ids: readonly VolumeId[], name: string, job: JobId): Promise<void> {
+  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) checkedJob(job, id.vmid);
     if (snapshotJob(name) !== job) throw notOurs(`snapshot ${JSON.stringify(name)} is not named after job ${job}`);
     const snapshots = ids.map((id) => `${this.#of(id)}@${name}`);
-    if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...snapshots);
-    else for (const snapshot of snapshots) await this.#zfs.change("snapshot", snapshot);
+    const options = asOptions(stampSetting(stamp));
+    if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...options, ...snapshots);
+    else for (const snapshot of snapshots) await this.#zfs.change("snapshot", ...options, snapshot);
+  }
+
+  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+    const name = version === undefined ? this.#of(id) : `${this.#of(id)}@${checkedSnapshot(version.name)}`;
+    if (version !== undefined && (await this.#named(id, [version.name]))[0]?.id !== version.id)
+      throw new QuorateError("DataMissing", `there is no ${name} with GUID ${version.id}`);
+    if (stamp === undefined) await this.#zfs.change("inherit", STAMP_PROPERTY, name);
+    else await this.#zfs.set(name, undefined, stampSetting(stamp));
+  }
+
+  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
+    const isSame = ({ versions, writtenBytes }: VolumeState) => {
+      const index = versions.findIndex((version) => version.id === since.id);
+      return index !== -1 && writtenBytes === 0 && versions.slice(index + 1).every((later) => later.writtenBytes === 0);
+    };
+    if (!isSame(await this.#inspect(id))) return false;
+    // The open transaction group is not counted yet.
+    await this.#zfs.syncPool(this.#dataset);
+    return isSame(await this.#inspect(id));
+  }
+
+  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+    const dataset = this.#of(id);
+    const own = await this.#zfs.own(dataset);
+    if (own !== undefined) await this.#format.close(dataset, own);
+    const { versions, writtenBytes = 0, replicaOf } = await this.#inspect(id);
+    if (replicaOf !== undefined) return;
+    if (versions.at(-1)?.id !== newest.id || writtenBytes > 0)
+      throw new QuorateError("TargetModified", `${dataset} has changed after ${newest.name}, so it is no copy`);
+    await this.#zfs.set(dataset, own, {
+      [AUTO_SNAPSHOT_PROPERTY]: "false",
+      [REPLICA_PROPERTY]: checkedJob(job, id.vmid),
+    });
   }
 
   send(id: VolumeId, step: Step): Command {

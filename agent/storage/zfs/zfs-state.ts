@@ -1,8 +1,9 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { VolumeState } from "../driver.ts";
 import { makerOf, type VolumeId } from "../names.ts";
+import { asStamp, type Stamp } from "../stamp.ts";
 import type { Version } from "../version.ts";
-import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
+import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, STAMP_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
 import { markedNodes } from "./zfs-marks.ts";
 import { partialOf } from "./zfs-resume.ts";
 
@@ -27,7 +28,7 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
     referencedBytes: Number(own.get("referenced")?.value ?? 0),
     ...(/^[0-9]+$/.test(guid) ? { incarnation: guid } : {}),
     ...(guest === undefined ? {} : { guest }),
-    ...(job === undefined ? {} : { replicaOf: job }),
+    ...(job === undefined ? stampIn(own) : { replicaOf: job }),
     ...(tookOver === undefined ? {} : { tookOverAt: Number(tookOver) }),
     ...(encryption === "off" || encryption === "-" ? {} : { encrypted: true as const }),
     ...(written === undefined ? {} : { writtenBytes: Number(written.value) }),
@@ -65,7 +66,17 @@ function versionOf(id: VolumeId, name: string, properties: Properties): Version 
     ...(/^[0-9]+$/.test(value("written")) ? { writtenBytes: Number(value("written")) } : {}),
     ...(job === undefined ? {} : { job }),
     ...(newestOn.length === 0 ? {} : { newestOn }),
+    ...stampIn(properties),
   };
+}
+
+function stampIn(properties: Properties): { stamp?: Stamp } {
+  try {
+    const stamp = asStamp(JSON.parse(localOf(properties, STAMP_PROPERTY) ?? "null"));
+    return stamp === undefined ? {} : { stamp };
+  } catch {
+    return {};
+  }
 }
 
 /** Only values that are set on the dataset itself count. Inherited values do not describe the volume. */

@@ -1,11 +1,12 @@
 import { dirname } from "node:path";
-import type { ClusterStorage } from "../../../crds/index.ts";
+import type { ClusterStorage, StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
+import { FULL_BELOW_BYTES } from "../health.ts";
 import type { KeptBranches } from "../kept-branches.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import type { ReplicationStorage } from "../replication-storage.ts";
@@ -50,6 +51,7 @@ export class ZfsStorage implements StorageDriver {
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
   readonly #parts: ZfsParts;
+  readonly #branches: ZfsBranches;
 
   constructor(
     host: Host,
@@ -74,6 +76,7 @@ export class ZfsStorage implements StorageDriver {
       staging: new ZfsStaging(zfs, holds, dataset),
     };
     const branches = new ZfsBranches(this.#parts);
+    this.#branches = branches;
     this.branches = new ZfsKept(this.#parts, branches);
     this.snapshots = new ZfsSnapshots(this.#parts);
     this.replication = new ZfsReplication(this.#parts, branches);
@@ -202,6 +205,21 @@ export class ZfsStorage implements StorageDriver {
     const dataset = this.#of(id);
     const properties = await this.#zfs.own(dataset);
     if (properties !== undefined) await this.#parts.format.close(dataset, properties);
+  }
+
+  destroy(id: VolumeId): Promise<void> {
+    return this.#branches.destroyVolume(id);
+  }
+
+  async health(): Promise<StorageState> {
+    try {
+      if (!["ONLINE", "DEGRADED"].includes(await this.#zfs.poolHealth(this.#dataset))) return "Suspended";
+      const [available = Infinity] = await this.#zfs.numbers(this.#dataset, "available");
+      return available < FULL_BELOW_BYTES ? "Full" : "Available";
+    } catch (error) {
+      if (classify(error).reason === "StorageMissing") return "Missing";
+      throw error;
+    }
   }
 
   async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {

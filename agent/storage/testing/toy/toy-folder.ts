@@ -2,7 +2,15 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { marked } from "../../guarantee.ts";
-import { type CopyMark, type JobId, makerOf, type Version, type VolumeId, volumeName } from "../../index.ts";
+import {
+  type CopyMark,
+  type JobId,
+  makerOf,
+  type Stamp,
+  type Version,
+  type VolumeId,
+  volumeName,
+} from "../../index.ts";
 
 /** What a volume says of itself: `about.json` in its folder. */
 export interface About {
@@ -10,6 +18,7 @@ export interface About {
   guest?: string | undefined;
   replicaOf?: JobId | undefined;
   tookOverAt?: number | undefined;
+  stamp?: Stamp | undefined;
   /** The order of the next version. */
   next: number;
   versions: (Omit<Version, "holds" | "job"> & { readonly heldBy: JobId[] })[];

@@ -11,6 +11,7 @@ import {
   makerOf,
   type Receiving,
   type ReplicationStorage,
+  type Stamp,
   type Step,
   type StreamOf,
   type VersionRef,
@@ -31,7 +32,7 @@ export class ToyReplication implements ReplicationStorage {
     return false;
   }
 
-  async snapshot(ids: readonly VolumeId[], name: string, job: JobId): Promise<void> {
+  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) {
       checkedJob(job, id.vmid);
       if (makerOf(id, name) !== job) throw new QuorateError("NotOurs", `${name} is not named after job ${job}`);
@@ -42,9 +43,29 @@ export class ToyReplication implements ReplicationStorage {
       folder.say({
         ...about,
         next: about.next + 1,
-        versions: [...about.versions, { ...made, order: about.next, heldBy: [] }],
+        versions: [...about.versions, { ...made, order: about.next, heldBy: [], stamp }],
       });
     }
+  }
+
+  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+    const [folder, about] = this.#volume(id);
+    if (version === undefined) return folder.say({ ...about, stamp });
+    if (!about.versions.some((each) => each.id === version.id))
+      throw new QuorateError("DataMissing", `${folder.path} has no version ${version.name}`);
+    folder.say({
+      ...about,
+      versions: about.versions.map((each) => (each.id === version.id ? { ...each, stamp } : each)),
+    });
+  }
+
+  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+    const [folder, about] = this.#volume(id);
+    if (about.replicaOf !== undefined) return;
+    if (about.versions.at(-1)?.id !== newest.id || !readFileSync(folder.disk).equals(folder.contentOf(newest)))
+      throw new QuorateError("TargetModified", `${folder.path} has changed after ${newest.name}`);
+    folder.say({ ...about, replicaOf: job });
+    rmSync(folder.disk);
   }
 
   send(id: VolumeId, { to }: Step): Command {
@@ -146,7 +167,7 @@ export class ToyReplication implements ReplicationStorage {
     return error;
   }
 
-  #arrive(id: VolumeId, folder: ToyFolder, arriving: string, { job, guest, marks = [] }: Arrival): void {
+  #arrive(id: VolumeId, folder: ToyFolder, arriving: string, { job, guest, marks = [], stamp }: Arrival): void {
     checkedJob(job, id.vmid);
     const head = existsSync(arriving) ? readHead(readFileSync(arriving)) : undefined;
     if (head === undefined || sizeOf(arriving) !== HEAD_BYTES + head.bytes)
@@ -154,7 +175,7 @@ export class ToyReplication implements ReplicationStorage {
     const { bytes: _, ...version } = head;
     renameSync(arriving, folder.fileOf(version));
     const about = folder.about() ?? folder.make();
-    about.versions.push({ ...version, order: about.next, heldBy: [makerOf(id, version.name) ?? job] });
+    about.versions.push({ ...version, order: about.next, heldBy: [makerOf(id, version.name) ?? job], stamp });
     mark(id, about, marks);
     rmSync(folder.disk, { force: true });
     folder.say({ ...about, next: about.next + 1, replicaOf: job, guest: guest ?? about.guest });

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { Host } from "../../../host/index.ts";
 import { ensureDiskFile, growDiskFile } from "../../disk-file.ts";
@@ -74,6 +74,10 @@ export class ToyStorage implements StorageDriver {
 
   async deactivate(): Promise<void> {}
 
+  async destroy(id: VolumeId): Promise<void> {
+    rmSync(new ToyFolder(this.#path, id).path, { recursive: true, force: true });
+  }
+
   async list(): Promise<FoundVolume[]> {
     this.#requireStorage();
     const ids = readdirSync(this.#path).flatMap((name) => volumeOf(name) ?? []);
@@ -97,7 +101,7 @@ export class ToyStorage implements StorageDriver {
       const folder = new ToyFolder(this.#path, id);
       const about = folder.about();
       if (about === undefined) return { id, exists: false, versions: [] };
-      const { incarnation, guest, replicaOf, tookOverAt } = about;
+      const { incarnation, guest, replicaOf, tookOverAt, stamp } = about;
       return {
         id,
         exists: true,
@@ -107,6 +111,7 @@ export class ToyStorage implements StorageDriver {
         ...(guest === undefined ? {} : { guest }),
         ...(replicaOf === undefined ? {} : { replicaOf }),
         ...(tookOverAt === undefined ? {} : { tookOverAt }),
+        ...(stamp === undefined || replicaOf !== undefined ? {} : { stamp }),
       };
     });
   }

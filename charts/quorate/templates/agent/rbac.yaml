@@ -24,7 +24,7 @@ rules:
     verbs: [get, list, watch, create, delete]
   - apiGroups: [quorate.dev]
     resources: [diskinventories]
-    verbs: [get, create]
+    verbs: [get, list, watch, create]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

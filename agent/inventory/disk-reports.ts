@@ -1,0 +1,59 @@
+/** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
+import { type DiskReport, type Guest, nodeOfDisk, volumesOf } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import { newestCompleteSet } from "../replication/index.ts";
+import type { Stamp, Version, VolumeState } from "../storage/index.ts";
+
+export interface HeldVolume {
+  readonly storageName: string;
+  readonly state: VolumeState;
+}
+
+/**
+ * @param held all volumes of one vmid
+ * @param guest the Guest with that vmid, if there is one
+ */
+export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined): DiskReport[] {
+  const replicated =
+    guest === undefined ? [] : volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? name : []));
+  const together = held
+    .map(({ state }) => state)
+    .filter(({ id, replicaOf }) => replicaOf && replicated.includes(id.volume));
+  return held.map(({ storageName, state }) => {
+    const { id, guest: uid, replicaOf } = state;
+    const place = { vmid: id.vmid, volume: id.volume, storageName, ...(uid !== undefined && { uid }) };
+    if (replicaOf === undefined) return { ...place, role: "Own", ...ofOwnDisk(state) };
+    const { name } = newestCompleteSet(together.includes(state) ? together : [state]) ?? {};
+    const version = state.versions.find((each) => each.name === name);
+    return version === undefined ? { ...place, role: "Incomplete" } : { ...place, role: "Copy", ...ofVersion(version) };
+  });
+}
+
+/** The guest's volumes that it last ran with on this node, and that a storage which could be read does not have. */
+export function missingDisks(
+  guest: Guest,
+  node: string,
+  has: (storage: string, volume: string) => boolean,
+): DiskReport[] {
+  const { vmid, volumes = [] } = guest.status ?? {};
+  if (vmid === undefined) return [];
+  return volumesOf(guest)
+    .filter(({ name }) => volumes.some((known) => known.name === name) && nodeOfDisk(guest, name) === node)
+    .filter(({ name, storageName }) => !has(storageName, name))
+    .map(({ name: volume, storageName }) => ({ vmid, volume, storageName, role: "Missing" }));
+}
+
+type Lineage = Partial<Stamp> & Pick<DiskReport, "snapshotName">;
+
+function ofVersion({ name, stamp, createdAt }: Version): Lineage {
+  return { snapshotName: name, dataTime: rfc3339(createdAt * 1000), ...stamp };
+}
+
+function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
+  const newest = versions.at(-1);
+  if (stamp === undefined) return {};
+  // It was taken over from a copy, and has not been run with.
+  if (stamp.sequence > 0) return { ...stamp, ...(newest && { snapshotName: newest.name }) };
+  const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
+  return { run: stamp.run, final: true, dataTime };
+}

@@ -1,0 +1,252 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  agentManager,
+  conditionOf,
+  DISK_INVENTORIES,
+  type DiskInventory,
+  type DiskInventoryStatus,
+  type DiskReport,
+  dataByNode,
+  type Guest,
+  type NodeData,
+  type StorageReport,
+} from "../../crds/index.ts";
+import { applyStatus, executeApply, rfc3339, WatchCache } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { StorageChange, Storages } from "../storage/index.ts";
+import { Turns } from "../turns.ts";
+import { diskReports, missingDisks } from "./disk-reports.ts";
+import { removeDisks } from "./removal.ts";
+import { StorageSight } from "./storage-sight.ts";
+
+export interface InventoryOptions extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly storages: Storages;
+  /** How many members this host's corosync has. */
+  readonly members: () => number;
+  /** See `removeDisks`. */
+  readonly isInUse: (vmid: number) => Promise<boolean>;
+}
+
+/** A copy that only advances is reported this often, or three times within its guest's `maxDataAgeSeconds`. */
+const ADVANCE_MS = 60_000;
+/** For so long after a change of the members, HA may be about to choose a copy. */
+const ALERT_MS = 60_000;
+const MOST_DISKS = 4096;
+
+/** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
+export class Inventory {
+  readonly #options: InventoryOptions;
+  readonly #object: WatchCache<DiskInventory>;
+  readonly #sights = new Map<string, StorageSight>();
+  readonly #turns = new Turns();
+  /** Vmids with changes that are not reported yet. */
+  readonly #advanced = new Set<number>();
+  #isUrgent = true;
+  #reportedAt = -Infinity;
+  #members = { count: 0, since: -Infinity };
+  #written: DiskInventory | undefined;
+  #disks: readonly DiskReport[] = [];
+
+  constructor(options: InventoryOptions) {
+    const { client, clock, log, namespace, node, storages } = options;
+    this.#options = options;
+    const fieldSelector = `metadata.name=${node}`;
+    this.#object = new WatchCache({
+      client,
+      type: DISK_INVENTORIES,
+      namespace,
+      fieldSelector,
+      name: "agent-inventory",
+      clock,
+      log,
+    });
+    storages.onChange((change) => this.#changed(change));
+  }
+
+  /** The local storages, as they are reported. */
+  get storages(): StorageReport[] {
+    return [...this.#sights].map(([name, { state }]) => ({ name, state }));
+  }
+
+  /** What is known here of a guest, without a new read. */
+  disksOf({ status }: Guest): DiskReport[] {
+    return this.#disks.filter(({ vmid, role }) => vmid === status?.vmid && role !== "Branch");
+  }
+
+  /** Reports what is due, and removes what a person wants removed. Called about once a second. */
+  async look(): Promise<void> {
+    const { caches, clock, members } = this.#options;
+    if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
+    this.#object.start().catch(() => undefined);
+    const now = clock.elapsedMs();
+    if (members() !== this.#members.count) this.#members = { count: members(), since: now };
+    const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
+    const isLost = this.#object.synced && this.#stored()?.status === undefined;
+    if (this.#isUrgent || isLate || isLost || this.#local().some(({ sight }) => sight.isCheckDue)) await this.#report();
+    await removeDisks(this.#stored()?.spec.remove ?? [], this.#disks, this.#options);
+  }
+
+  /** Reports all changes so far. If the API server is away, `look` does that later. */
+  async flush(): Promise<void> {
+    await this.#report().catch((error: unknown) =>
+      this.#options.log.warn(`disks not reported: ${classify(error).message}`),
+    );
+  }
+
+  /**
+   * What the guest would start from here, read from the storages.
+   * @returns undefined while one of them does not work, and is not reported as failed yet
+   */
+  async dataOf(guest: Guest, storageNames: readonly string[]): Promise<NodeData | undefined> {
+    const { caches, clock, node } = this.#options;
+    const used = this.#local().filter(({ name }) => storageNames.includes(name));
+    for (const { sight } of used) sight.changed(guest.status?.vmid);
+    await Promise.all(used.map(({ sight, driver }) => sight.read(driver, true)));
+    const cluster = caches.cluster();
+    if (cluster === undefined || used.some(({ sight }) => !sight.isWell && sight.state === "Available"))
+      return undefined;
+    const inventories = [
+      { metadata: { name: node }, status: { storages: this.storages, disks: this.#reports([guest]) } },
+    ];
+    return dataByNode(guest, [node], { cluster, inventories, jobs: [], wallMs: clock.wallMs() }).get(node);
+  }
+
+  async close(): Promise<void> {
+    await this.#object.stop();
+  }
+
+  #changed({ storage, vmid, snapshots }: StorageChange): void {
+    this.#sights.get(storage)?.changed(vmid);
+    if (vmid === undefined || snapshots === undefined) {
+      this.#sights.get(storage)?.changed();
+      this.#isUrgent = true;
+      return;
+    }
+    this.#advanced.add(vmid);
+    const { stamp } = snapshots;
+    const shown = this.#disks.find((disk) => disk.vmid === vmid && disk.role !== "Branch");
+    if (stamp === undefined) this.#isUrgent ||= shown?.run === undefined;
+    else if (shown?.role !== "Copy" || shown.run !== stamp.run || shown.final !== stamp.final) this.#isUrgent = true;
+    else this.#isUrgent ||= Date.parse(stamp.dataTime) - Date.parse(shown.dataTime ?? "") >= this.#periodOf(vmid);
+  }
+
+  #periodOf(vmid: number): number {
+    const { caches } = this.#options;
+    const name = caches.guests().find(({ status }) => status?.vmid === vmid)?.metadata.name ?? "";
+    return Math.min(ADVANCE_MS, ((caches.resource(name)?.spec.maxDataAgeSeconds ?? Infinity) * 1000) / 3);
+  }
+
+  /** HA is about to choose among the copies, or may be. */
+  #isAwaited(now: number): boolean {
+    const { caches } = this.#options;
+    if (now - this.#members.since < ALERT_MS) return true;
+    return caches.resources().some(({ metadata, status }) => {
+      const isChosenFor = status?.state === "Fence" || status?.state === "Recovery";
+      return isChosenFor && this.#advanced.has(caches.guest(metadata.name)?.status?.vmid ?? 0);
+    });
+  }
+
+  #local() {
+    const { caches, storages, clock } = this.#options;
+    const local = (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => {
+      const driver = storages.of(name);
+      if (driver === undefined || driver.shared) return [];
+      const sight = this.#sights.get(name) ?? new StorageSight(name, clock);
+      this.#sights.set(name, sight);
+      return [{ name, driver, sight }];
+    });
+    for (const name of this.#sights.keys()) if (!local.some((each) => each.name === name)) this.#sights.delete(name);
+    return local;
+  }
+
+  #report(): Promise<void> {
+    return this.#turns.run("report", async () => {
+      const { caches, clock } = this.#options;
+      const isAll =
+        this.#isUrgent || clock.elapsedMs() - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(clock.elapsedMs());
+      this.#isUrgent = false;
+      if (isAll) this.#advanced.clear();
+      try {
+        await Promise.all(this.#local().map(({ sight, driver }) => sight.read(driver, false)));
+        const disks = this.#reports(caches.guests()).slice(0, MOST_DISKS);
+        // A check of the pools must not turn into a report of each copy that has advanced.
+        const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
+        if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
+        this.#disks = disks;
+        await this.#write(disks);
+        this.#reportedAt = clock.elapsedMs();
+      } catch (error) {
+        this.#isUrgent = true;
+        throw error;
+      }
+    });
+  }
+
+  #reports(guests: readonly Guest[]): DiskReport[] {
+    const sights = [...this.#sights];
+    const byVmid = new Map(guests.map((guest) => [guest.status?.vmid, guest]));
+    const held = sights.flatMap(([storageName, { volumes }]) =>
+      [...volumes.values()].flat().map((state) => ({ storageName, state })),
+    );
+    const missing = guests.flatMap((guest) =>
+      missingDisks(guest, this.#options.node, (storage, volume) => {
+        const sight = this.#sights.get(storage);
+        return (
+          sight?.isWell !== true ||
+          (sight.volumes.get(guest.status?.vmid ?? 0) ?? []).some(({ id }) => id.volume === volume)
+        );
+      }),
+    );
+    const found = [...Map.groupBy(held, ({ state }) => state.id.vmid)].flatMap(([vmid, all]) =>
+      diskReports(all, byVmid.get(vmid)),
+    );
+    return [...found, ...missing, ...sights.flatMap(([, { branches }]) => branches)].sort((a, b) => a.vmid - b.vmid);
+  }
+
+  #stored(): DiskInventory | undefined {
+    return this.#object.get(`${this.#options.namespace}/${this.#options.node}`);
+  }
+
+  async #write(disks: DiskReport[]): Promise<void> {
+    const { client, clock, caches, namespace, node: name } = this.#options;
+    const { uid } = caches.self()?.metadata ?? {};
+    if (uid === undefined)
+      throw new QuorateError("ClusterNotFound", `there is no ClusterNode "${name}" to report disks for`);
+    const before = this.#stored();
+    const status = statusOf(this.storages, disks, before, rfc3339(clock.wallMs()));
+    if (isDeepStrictEqual(status, before?.status) && isDeepStrictEqual(status, this.#written?.status)) return;
+    if (before === undefined && (await client.get(DISK_INVENTORIES, { namespace, name })) === undefined) {
+      const ownerReferences = [{ apiVersion: DISK_INVENTORIES.apiVersion, kind: "ClusterNode", name, uid }];
+      await client.create(DISK_INVENTORIES, { metadata: { namespace, name, ownerReferences }, spec: {} });
+    }
+    const write = applyStatus(DISK_INVENTORIES, { metadata: { namespace, name }, status }, agentManager(name));
+    this.#written = await executeApply(client, write);
+  }
+}
+
+function roles(disks: readonly DiskReport[]): string {
+  return disks.map(({ vmid, volume, role, run, final }) => `${vmid} ${volume} ${role} ${run} ${final}`).join();
+}
+
+function statusOf(
+  storages: StorageReport[],
+  disks: DiskReport[],
+  before: DiskInventory | undefined,
+  wall: string,
+): DiskInventoryStatus {
+  const count = (role: DiskReport["role"]) => disks.filter((disk) => disk.role === role).length;
+  const failed = storages.find(({ state }) => state !== "Available");
+  const ready = failed
+    ? ({ status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` } as const)
+    : ({ status: "True", reason: "Reported", message: "all storages were read" } as const);
+  const { generation = 1 } = before?.metadata ?? {};
+  return {
+    summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
+    storages,
+    disks,
+    conditions: [conditionOf({ type: "Ready", ...ready }, before?.status?.conditions, generation, wall)],
+  };
+}

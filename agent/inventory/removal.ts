@@ -1,0 +1,38 @@
+/** Destroys the data of a guest that a person has removed by name. */
+import type { DiskRemoval, DiskReport } from "../../crds/index.ts";
+import type { Logger } from "../../lib/log.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { Storages } from "../storage/index.ts";
+
+interface RemovalParts {
+  readonly caches: Pick<NodeCaches, "guests" | "readable">;
+  readonly storages: Storages;
+  readonly log: Logger;
+  /** Whether a guest with this vmid may have a process on this host. */
+  readonly isInUse: (vmid: number) => Promise<boolean>;
+}
+
+/** Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid. */
+export async function removeDisks(
+  wishes: readonly DiskRemoval[],
+  disks: readonly DiskReport[],
+  parts: RemovalParts,
+): Promise<void> {
+  const { caches, storages, log, isInUse } = parts;
+  for (const { vmid, uid } of wishes) {
+    const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
+    if (doomed.length === 0 || !caches.readable) continue;
+    if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
+      continue;
+    for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
+      const driver = storages.of(storageName);
+      if (driver === undefined) continue;
+      // Branches may be clones of the volumes.
+      for (const { name, volume, guest } of (await driver.branches?.list()) ?? [])
+        if (volume.vmid === vmid && guest === uid) await driver.branches?.destroy(name);
+      for (const { id, guest } of await driver.list())
+        if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
+    }
+    log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
+  }
+}

@@ -1,0 +1,114 @@
+/** What one local storage holds, as it was last read. Only what has changed is read again. */
+import type { DiskReport, StorageState } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { StorageDriver, VolumeState } from "../storage/index.ts";
+
+/** A pool may be imported a while after the boot, or be full for a moment. Guests leave it only after this. */
+const FAILS_AFTER_MS = 60_000;
+const HEALTH_EVERY_MS = 20_000;
+const WHILE_UNWELL_MS = 3_000;
+/** Changes that others made are found within this time. */
+const LIST_EVERY_MS = 120_000;
+/** Commands on a suspended pool may never return. */
+const HANGS_AFTER_MS = 20_000;
+
+export class StorageSight {
+  /** By vmid. */
+  volumes = new Map<number, VolumeState[]>();
+  branches: DiskReport[] = [];
+  readonly #name: string;
+  readonly #clock: Clock;
+  /** Vmids whose volumes have changed, or all. */
+  #stale: Set<number> | "All" = "All";
+  #found: StorageState | undefined;
+  #unwellSince: number | undefined;
+  #checkedAt = -Infinity;
+  #listedAt = -Infinity;
+  #reading: Promise<void> | undefined;
+
+  constructor(name: string, clock: Clock) {
+    this.#name = name;
+    this.#clock = clock;
+  }
+
+  /** It worked when it was last read, so `volumes` are true. */
+  get isWell(): boolean {
+    return this.#found === "Available";
+  }
+
+  /** As it is reported. */
+  get state(): StorageState {
+    const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
+    return hasFailed ? (this.#found ?? "Suspended") : "Available";
+  }
+
+  get isCheckDue(): boolean {
+    return this.#clock.elapsedMs() - this.#checkedAt >= (this.isWell ? HEALTH_EVERY_MS : WHILE_UNWELL_MS);
+  }
+
+  /** @param vmid absent: any volume or branch */
+  changed(vmid?: number): void {
+    if (vmid === undefined) this.#stale = "All";
+    else if (this.#stale !== "All") this.#stale.add(vmid);
+  }
+
+  /** Reads all changes that were told before this call. Never throws, and does not wait for a storage that hangs. */
+  async read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
+    const over = new AbortController();
+    const began = this.#clock.elapsedMs();
+    const turn = async () => {
+      while (this.#reading !== undefined)
+        await Promise.race([this.#reading, hung]).then(() => over.signal.throwIfAborted());
+      this.#reading = this.#read(driver, checksHealth || this.isCheckDue).finally(() => {
+        this.#reading = undefined;
+      });
+      await this.#reading;
+    };
+    const hung = this.#clock.sleep(HANGS_AFTER_MS, over.signal).then(
+      () => {
+        this.#isFound("Suspended", began);
+        over.abort();
+      },
+      () => undefined,
+    );
+    await Promise.race([turn().catch(() => undefined), hung]);
+    over.abort();
+  }
+
+  async #read(driver: StorageDriver, checksHealth: boolean): Promise<void> {
+    const began = this.#clock.elapsedMs();
+    const stale = began - this.#listedAt >= LIST_EVERY_MS || !this.isWell ? "All" : this.#stale;
+    this.#stale = new Set();
+    try {
+      const state = checksHealth ? ((await driver.health?.()) ?? "Available") : (this.#found ?? "Available");
+      if (checksHealth) this.#checkedAt = began;
+      if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
+      if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
+      if (stale === "All") this.#listedAt = began;
+      this.#isFound(state, began);
+    } catch (error) {
+      this.#checkedAt = began;
+      this.#isFound(classify(error).reason === "StorageMissing" ? "Missing" : "Suspended", began);
+    }
+  }
+
+  async #list(driver: StorageDriver, stale: Set<number> | "All"): Promise<void> {
+    const isStale = (vmid: number) => stale === "All" || stale.has(vmid);
+    const found = (await driver.list()).filter(({ id }) => isStale(id.vmid));
+    const states = found.length === 0 ? [] : await driver.inspect(found.map(({ id }) => id));
+    const branches = stale === "All" ? await driver.branches?.list() : undefined;
+    const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
+    const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
+    this.volumes = new Map([...kept, ...Map.groupBy(owned, ({ id }) => id.vmid)]);
+    if (branches === undefined) return;
+    this.branches = branches.map(({ volume: { vmid, volume }, guest: uid }) => {
+      return { vmid, volume, storageName: this.#name, role: "Branch", ...(uid !== undefined && { uid }) };
+    });
+  }
+
+  #isFound(state: StorageState, since: number): void {
+    this.#found = state;
+    this.#unwellSince = state === "Available" ? undefined : (this.#unwellSince ?? since);
+  }
+}

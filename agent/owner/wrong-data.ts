@@ -1,0 +1,34 @@
+/** The check before a start: the disks here must be the data that the command names. */
+import { type ChosenData, type Guest, isChosenData, type NodeData, volumesOf } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { StartRefused } from "../guests/index.ts";
+import type { Inventory } from "../inventory/index.ts";
+
+export type Holdings = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
+
+/** What the guest would start from on this node. @throws StartRefused while a storage does not work, and may still come back */
+export async function dataHere(guest: Guest, inventory: Holdings): Promise<NodeData> {
+  const names = volumesOf(guest).map(({ storageName }) => storageName);
+  const data = await inventory.dataOf(guest, names);
+  if (data !== undefined) return data;
+  throw new StartRefused(
+    "StorageNotReady",
+    `Guest "${guest.metadata.name}" waits up to a minute for its storage on this node`,
+  );
+}
+
+/** @throws QuorateError WrongData, after the node has reported what it has; StartRefused */
+export async function requireChosen(guest: Guest, chosen: ChosenData, inventory: Holdings): Promise<void> {
+  const data = await dataHere(guest, inventory);
+  if (isChosenData(data, chosen)) return;
+  await inventory.flush();
+  throw new QuorateError("WrongData", `Guest "${guest.metadata.name}" is not started here: ${lack(data)}`);
+}
+
+function lack(data: NodeData): string {
+  if (!("volume" in data)) return `its data here are of ${data.chosen.dataTime}, and newer ones were chosen`;
+  const { name, storageName } = data.volume;
+  return data.is === "NoCopy"
+    ? `volume "${name}" has no disk or complete copy`
+    : `storage "${storageName}" cannot be used`;
+}

@@ -1,0 +1,68 @@
+/** When a job runs apart from its schedule, and how often a job with an interval is heard of. */
+import type { Guest, ReplicationJob } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+
+/** The status of a job with an interval is written this often, while its runs succeed. */
+const SHOWN_EVERY_MS = 60_000;
+/** Jobs are looked at once a second. Half of that keeps a late look from adding a whole one to each interval. */
+const EARLY_MS = 500;
+
+interface Last {
+  /** On the clock's elapsedMs. */
+  readonly beganAt: number;
+  readonly shownAt: number;
+  readonly hasFailed: boolean;
+  /** The start or stop of the guest that came before it. */
+  readonly after: number;
+}
+
+export class Pace {
+  readonly #clock: Clock;
+  /** By the job's uid. */
+  readonly #last = new Map<string | undefined, Last>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Its interval is over, or its guest has started, stopped or moved since its last run. After a failure, the controller says when. */
+  isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
+    if (spec.suspend || status?.lastAttemptTime === undefined) return false;
+    const last = this.#last.get(metadata.uid);
+    const changedAt = lastChange(guest);
+    if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
+    if (spec.intervalSeconds === undefined || (last?.hasFailed ?? (status.failCount ?? 0) > 0)) return false;
+    return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= spec.intervalSeconds * 1000 - EARLY_MS;
+  }
+
+  /** A run begins. @returns whether nobody needs to hear of its success */
+  begins({ metadata, spec }: ReplicationJob, guest: Guest, isAwaited: boolean): boolean {
+    const now = this.#clock.elapsedMs();
+    const last = this.#last.get(metadata.uid);
+    const after = lastChange(guest);
+    const isRoutine =
+      spec.intervalSeconds !== undefined && !isAwaited && last?.hasFailed === false && last.after === after;
+    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_MS;
+    this.#last.set(metadata.uid, { beganAt: now, shownAt: isQuiet ? last.shownAt : now, hasFailed: false, after });
+    return isQuiet;
+  }
+
+  failed({ metadata: { uid } }: ReplicationJob): void {
+    const last = this.#last.get(uid);
+    if (last !== undefined) this.#last.set(uid, { ...last, hasFailed: true });
+  }
+
+  /** Forgets all other jobs. */
+  keep(jobs: readonly ReplicationJob[]): void {
+    if (this.#last.size <= jobs.length) return;
+    const uids = new Set(jobs.map(({ metadata }) => metadata.uid));
+    for (const uid of this.#last.keys()) if (!uids.has(uid)) this.#last.delete(uid);
+  }
+}
+
+/** When the guest last started or stopped, in milliseconds since the epoch. A start that is under way does not count yet. */
+function lastChange(guest: Guest | undefined): number {
+  const { state, startTime, conditions } = guest?.status ?? {};
+  const ready = conditions?.find(({ type }) => type === "Ready");
+  return Date.parse((state === "Stopped" ? ready?.lastTransitionTime : startTime) ?? "") || 0;
+}

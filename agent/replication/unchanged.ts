@@ -1,0 +1,41 @@
+/** A run that has nothing to send. */
+import type { GuestVolume, ReplicationStorage, Stamp, VolumeState } from "../storage/index.ts";
+import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
+
+export interface Compared {
+  readonly ref: GuestVolume;
+  readonly storage: ReplicationStorage | undefined;
+  readonly disk: VolumeState | undefined;
+  readonly copy: VolumeState | undefined;
+}
+
+/**
+ * Tells the target that its copy is still current, if no volume has changed since one snapshot that the copy ends with.
+ * @param stamp for a snapshot that would have been taken before this call
+ * @returns undefined if a snapshot has to be sent
+ */
+export async function confirmUnchanged(
+  { job }: ReplicationRequest,
+  { target }: Pick<ReplicationParts, "target">,
+  volumes: readonly Compared[],
+  stamp: Stamp,
+): Promise<Omit<ReplicationSuccess, "durationSeconds"> | undefined> {
+  const name = volumes[0]?.copy?.versions.at(-1)?.name;
+  const current = [];
+  for (const { ref, storage, disk, copy } of volumes) {
+    const last = copy?.versions.at(-1);
+    // An agent that tells no stamps takes no confirmation.
+    if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
+    if (disk?.versions.some(({ id }) => id === last.id) !== true) return undefined;
+    const hasAll = last.stamp.final === true && stamp.final === true && last.stamp.run === stamp.run;
+    if (!hasAll && (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
+    current.push({ ref, last });
+  }
+  for (const { ref, last } of current) await target.confirm(job, ref, last, stamp);
+  return {
+    snapshot: name ?? "",
+    createdAt: Date.parse(stamp.dataTime) / 1000,
+    volumes: current.map(({ ref, last }) => ({ volume: ref.volume, kind: "incremental", id: last.id, bytes: 0 })),
+    bytes: 0,
+  };
+}

@@ -1,0 +1,59 @@
+/** The lineage of data: which run of the guest wrote them, and how far into that run they reach. Drivers store stamps, and never interpret them. */
+import { rfc3339 } from "../../kube/index.ts";
+
+export interface Stamp {
+  /** `Guest.status.run.number`. */
+  readonly run: number;
+  /** Orders the snapshots of one run, from 1. A disk that the guest runs or ran with has 0. */
+  readonly sequence: number;
+  /** The data have all that the run wrote. */
+  readonly final?: true;
+  /** They have all that the guest wrote until this time. With sequence 0, it is the start of the run. */
+  readonly dataTime: string;
+}
+
+/** Placement puts the run and the sequence into one safe integer. */
+const MAX_RUN = 2 ** 21 - 1;
+const MAX_SEQUENCE = 2 ** 32 - 2;
+
+/** The stamp of a disk that the guest is about to write to. */
+export function stampOfRun(run: number, wallMs: number): Stamp {
+  return { run, sequence: 0, dataTime: rfc3339(wallMs) };
+}
+
+interface Stamped {
+  readonly stamp?: Stamp | undefined;
+}
+
+/**
+ * The stamp for snapshots that are taken next of a guest's own disks. Undefined if they do not record one run.
+ * @param atRest the guest had no process and no start under way at some time after `disks` were read
+ */
+export function nextStamp(
+  disks: readonly (Stamped & { readonly versions: readonly Stamped[] })[],
+  { atRest, wallMs }: { readonly atRest: boolean; readonly wallMs: number },
+): Stamp | undefined {
+  const own = disks[0]?.stamp;
+  if (own === undefined || disks.some(({ stamp }) => stamp?.run !== own.run || stamp.sequence !== own.sequence))
+    return undefined;
+  // The disks were taken over from a copy, and have nothing that it lacked.
+  if (own.sequence > 0) return own;
+  const { run } = own;
+  const taken = disks.flatMap(({ versions }) => versions.map(({ stamp }) => (stamp?.run === run ? stamp.sequence : 0)));
+  // The seconds keep the order when the newest snapshots were removed here with their job, and its copy was kept.
+  const seconds = Math.floor((wallMs - Date.parse(own.dataTime)) / 1000);
+  const sequence = Math.min(Math.max(Math.max(0, ...taken) + 1, seconds), MAX_SEQUENCE);
+  return { run, sequence, ...(atRest && { final: true }), dataTime: rfc3339(wallMs) };
+}
+
+/** The stamp in a value from a disk or from another node. Undefined if it is none. */
+export function asStamp(value: unknown): Stamp | undefined {
+  const { run, sequence, final, dataTime } = (value ?? {}) as Record<string, unknown>;
+  const time = typeof dataTime === "string" && /^\d{4}-/.test(dataTime) ? Date.parse(dataTime) : Number.NaN;
+  if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
+  return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time) };
+}
+
+function isWithin(value: unknown, least: number, most: number): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= least && value <= most;
+}

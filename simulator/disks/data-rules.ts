@@ -1,0 +1,223 @@
+/**
+ * The invariants on data. They are judged by the records on the disks, never by a status. A failure becomes an event of class `violation`:
+ *
+ * - data.not-newest: a guest started without records that a healthy node has.
+ * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented.
+ * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
+ * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
+ * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
+ * - data.last-holder-removed: an agent removed records that no other disk has.
+ * - data.not-sent: after an orderly end, a healthy target lacks the last records.
+ */
+import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
+import { DATA_LOSS_ANNOTATION, GUESTS, HA_RESOURCES, type HAResource, REPLICATION_JOBS } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Stage } from "../stage.ts";
+import type { DiskObserver, Writer } from "./disks.ts";
+import { Health } from "./health.ts";
+import type { Pool } from "./pool.ts";
+import { type Content, includes, missingSpan, numberOf } from "./records.ts";
+
+/** A node that has been healthy for so long is known to be, with all that it holds. */
+const KNOWN_MS = 25_000;
+/** A host that is cut off runs on until its watchdog fires. The limit on data counts only until the cut. */
+const UNSEEN_MS = 20_000;
+/** The last difference has arrived, and a failover is on record, within this time. */
+const SOON_MS = 15_000;
+/** From the last change of a guest's circumstances to its start. */
+const STARTS_WITHIN_MS = 70_000;
+/** A failed pool is reported after a minute. */
+const POOL_REPORT_MS = 75_000;
+/** No removal can notice that the other holder's pool is lost in the same moment. */
+const RACE_MS = 15_000;
+
+interface Holder {
+  readonly node: string;
+  readonly content: Content;
+}
+
+/** An orderly end, and the nodes that are to get its last difference. */
+interface End extends Holder {
+  readonly at: number;
+  readonly targets: readonly string[];
+}
+
+export type Violated = (kind: string, subject: string, shown: Readonly<Record<string, unknown>>) => void;
+
+export class DataRules implements DiskObserver {
+  readonly #world: Stage;
+  readonly #violated: Violated;
+  readonly #health: Health;
+  readonly #ends = new Map<Writer, End>();
+  /** Since when a guest could have been started, and under which circumstances. */
+  readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
+  readonly #lost: { readonly at: number; readonly volume: string; readonly contents: readonly Content[] }[] = [];
+
+  constructor(world: Stage, violated: Violated) {
+    this.#world = world;
+    this.#violated = violated;
+    this.#health = new Health(world);
+  }
+
+  /** Call it after each operation, and every second. */
+  look(): void {
+    this.#health.look();
+    for (const guest of this.#world.disks.writers.values()) {
+      this.#requireRunning(guest);
+      const end = this.#ends.get(guest);
+      if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
+    }
+  }
+
+  starts(guest: Writer, node: string): void {
+    this.#ends.delete(guest);
+    this.#health.look();
+    const { name, newest } = guest;
+    const { content } = this.#world.disks.pool(node).startable(guest.volumes) ?? {};
+    const lostMs = missingSpan(content, newest);
+    const shown = { node, record: numberOf(content), newest: numberOf(newest) };
+    this.#world.env("data.start", { subject: name, ...shown });
+    if (content === newest) return;
+    const better = this.#holders(guest).find((holder) => numberOf(holder.content) > numberOf(content));
+    if (better !== undefined && this.#health.controls(KNOWN_MS))
+      this.#violated("data.not-newest", name, { ...shown, holder: better.node, has: numberOf(better.content) });
+    const resource = this.#resource(guest);
+    const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
+    if (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS)
+      this.#violated("data.too-old", name, { ...shown, lostMs });
+    const startedAt = this.#world.time.now;
+    this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, lostMs));
+  }
+
+  stopped(guest: Writer, node: string): void {
+    const { api, disks, time } = this.#world;
+    const hasBase = (target: string) =>
+      guest.volumes.every((id) => {
+        const { replicaOf, snapshots } = disks.pool(target).find(id) ?? {};
+        const own = disks.pool(node).find(id)?.snapshots ?? [];
+        return replicaOf !== undefined && own.some((snapshot) => snapshot.id === snapshots?.at(-1)?.id);
+      });
+    const { targetNodeName } = this.#resource(guest)?.status ?? {};
+    const targets = api
+      .all(REPLICATION_JOBS)
+      .filter(({ spec }) => spec.guestName === guest.name && targetNodeName === undefined)
+      .map(({ status }) => status?.targetNodeName ?? node)
+      .filter((target) => target !== node && hasBase(target));
+    this.#ends.set(guest, { node, content: guest.newest, at: time.now, targets });
+  }
+
+  /** The host is about to switch itself off after an orderly shutdown. */
+  goesDown(node: string): void {
+    for (const [guest, end] of this.#ends) if (end.node === node) this.#requireSent(guest, end);
+  }
+
+  lacksDisks({ name }: Writer, node: string): void {
+    this.#violated("data.wrong-disks", name, { node });
+  }
+
+  loses(pool: Pool): void {
+    if (pool.state === "Missing") return;
+    for (const [volume, { id }] of pool.volumes)
+      this.#lost.push({ at: this.#world.time.now, volume, contents: pool.contents(id) });
+  }
+
+  removed(node: string, id: VolumeId, contents: readonly Content[]): void {
+    const { disks, time } = this.#world;
+    const volume = volumeName(id);
+    const left = [
+      ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
+      ...this.#lost.flatMap((lost) => (lost.volume === volume && time.now - lost.at < RACE_MS ? lost.contents : [])),
+    ];
+    const gone = contents.find((content) => content !== undefined && !left.some((other) => includes(other, content)));
+    if (gone !== undefined) this.#violated("data.last-holder-removed", volume, { node, record: gone.number });
+  }
+
+  /** Why it is right that the guest does not run when everything is repaired. */
+  excuse(name: string): string | undefined {
+    const guest = this.#world.disks.writers.get(name);
+    const hasData = guest === undefined || this.#holders(guest, 0).some((holder) => this.#mayUse(guest, holder));
+    return hasData ? undefined : "no node has data that it may start from";
+  }
+
+  /** Healthy nodes with data of the guest. One in maintenance takes no guest, and can pass on only the newest data. */
+  #holders(guest: Writer, healthyMs = KNOWN_MS): Holder[] {
+    const { api, disks, nodes } = this.#world;
+    return [...nodes].flatMap(([node, host]) => {
+      if (!this.#health.serves(node, healthyMs) || !this.#health.isOnline(node, healthyMs)) return [];
+      const data = disks.pool(node).startable(guest.volumes);
+      return data === undefined || host.isInMaintenance(api) ? [] : [{ node, content: data.content }];
+    });
+  }
+
+  /** The limit counts from the time of the data to the loss of the node, which is the present at the latest. */
+  #mayUse(guest: Writer, { content }: Holder): boolean {
+    const limit = limitMs(this.#resource(guest));
+    const { lastNodeName = "" } = this.#guestStatus(guest) ?? {};
+    if (content === guest.newest && this.#world.disks.pool(lastNodeName).startable(guest.volumes)?.content === content)
+      return true;
+    return this.#world.time.now - (content?.at ?? 0) + 2000 < limit;
+  }
+
+  #requireRunning(guest: Writer): void {
+    const { guests, disks, time, nodes } = this.#world;
+    const { spec, status } = this.#resource(guest) ?? {};
+    const host = nodes.get(status?.nodeName ?? "");
+    const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && this.#health.controls(0);
+    // A host that is neither healthy nor off may still run the guest, or come back in a moment.
+    const isSettled = host !== undefined && (!host.power || this.#health.isOnline(host.name, 0));
+    const isDown = isWanted && isSettled && guests.nodesOf(guest.name).length === 0;
+    const holders = isDown ? this.#holders(guest, 0).filter((holder) => this.#mayUse(guest, holder)) : [];
+    const isCalm = [...nodes.values()].every(
+      ({ name, power }) => !power || (this.#health.isOnline(name, 0) && this.#health.transfers(name, 0)),
+    );
+    if (holders.length === 0 || !isCalm) return void this.#down.delete(guest);
+    const pools = disks.pools.map(({ state }) => state);
+    const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);
+    const known = this.#down.get(guest);
+    if (known?.circumstances !== circumstances) return void this.#down.set(guest, { since: time.now, circumstances });
+    const limit = STARTS_WITHIN_MS + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
+    const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
+    if (time.now - known.since > limit)
+      this.#violated("data.unused", guest.name, { state: status?.state, has, newest: numberOf(guest.newest) });
+  }
+
+  #requireSent(guest: Writer, { node, content, at, targets }: End): void {
+    this.#ends.delete(guest);
+    const { api, disks, time } = this.#world;
+    const ms = time.now - at + KNOWN_MS;
+    const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    if (!this.#health.serves(node, ms) || this.#health.isCut(node, ms)) return;
+    for (const target of targets) {
+      const hasJob = jobs.some(
+        ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
+      );
+      const isWell = this.#health.serves(target, ms) && this.#health.transfers(target, ms);
+      if (!hasJob || !isWell || this.#health.isCut(target, ms)) continue;
+      const has = disks.pool(target).startable(guest.volumes)?.content;
+      if (has !== content)
+        this.#violated("data.not-sent", guest.name, { node, target, has: numberOf(has), newest: numberOf(content) });
+    }
+  }
+
+  #requireShown(guest: Writer, node: string, startedAt: number, lostMs: number): void {
+    const isSameRun = this.#world.guests.startedAt(guest.name, node) === startedAt;
+    const { status } = this.#resource(guest) ?? {};
+    if (!isSameRun || status === undefined || !this.#health.controls(SOON_MS + KNOWN_MS)) return;
+    if (!this.#health.serves(node, SOON_MS + KNOWN_MS) || !this.#health.isOnline(node, SOON_MS)) return;
+    const shown = status.lastFailover?.targetNodeName === node ? status.lastFailover.ageOfDataSeconds : undefined;
+    if ((shown ?? 0) * 1000 + UNSEEN_MS < lostMs)
+      this.#violated("data.loss-not-shown", guest.name, { node, lostMs, shown });
+  }
+
+  #resource({ name }: Writer): HAResource | undefined {
+    return this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name });
+  }
+
+  #guestStatus({ name }: Writer) {
+    return this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name })?.status;
+  }
+}
+
+function limitMs(resource: HAResource | undefined): number {
+  return (resource?.spec.maxDataAgeSeconds ?? Infinity) * 1000;
+}

@@ -1,0 +1,150 @@
+/** Histories in which data were once lost. The rules on data hold in each, and the defect that is planted again breaks them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { simulate } from "../testing/thread.ts";
+
+const service = "vm:101";
+const power = (node, on) => ({ op: "node.power", node, on });
+const want = (state) => ({ op: "service.want", service, state });
+const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
+const run = (target) => ({ op: "job.run", service, target });
+const link = (node, how) => ({ op: "transfer.link", node, ...how });
+const maintenance = (node, enable) => ({ op: "maintenance", node, enable });
+const daily = { schedule: "daily" };
+const both = { node2: daily, node3: daily };
+const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, group: "g" };
+
+/** `ends`: where the guest runs in the end. `lost`: the most records that any start may lack. `brief`: `make test` has it too. */
+const HISTORIES = {
+  "a stopped guest starts from its own node, which was off in between": {
+    steps: {
+      30: link("node2", { up: false }),
+      50: want("stopped"),
+      60: power("node1", false),
+      100: power("node1", true),
+      105: link("node2", {}),
+      135: want("started"),
+    },
+    ...{ ends: "node1", lost: 0, defect: "starts-any-data", brief: true },
+  },
+  "a move of a stopped guest from a node without its newest data loses nothing": {
+    jobs: both,
+    steps: {
+      30: link("node1", { up: false }),
+      50: want("stopped"),
+      60: power("node1", false),
+      100: power("node1", true),
+      105: link("node1", {}),
+      135: move("node3"),
+      160: want("started"),
+    },
+    ...{ ends: "node3", lost: 0, defect: "starts-any-data" },
+  },
+  "a stopped guest is moved twice": {
+    jobs: {},
+    steps: { 30: want("stopped"), 40: move("node2"), 55: move("node3"), 70: want("started") },
+    ...{ ends: "node3", lost: 0 },
+  },
+  "the newest copy goes before a preferred node, which gets the guest afterwards": {
+    ...{ jobs: both, ...preferred, steps: { 70: run("node3"), 75: power("node1", false) } },
+    ...{ ends: "node2", lost: 6, defect: "copies-are-equal", brief: true },
+  },
+  "the disk that a move leaves behind is used when the target dies": {
+    jobs: {},
+    steps: { 50: move("node2"), 70: power("node2", false) },
+    ...{ ends: "node1", lost: 21, defect: "starts-any-data" },
+  },
+  "a host fails again after the failback": {
+    ...{ ...preferred, steps: { 30: power("node1", false), 70: power("node1", true), 115: power("node1", false) } },
+    ...{ ends: "node2", lost: 45 },
+  },
+  "an isolated host sends its last difference past a run that hangs": {
+    ...{ jobs: both, policy: { on_isolation: "GiveUp" } },
+    steps: { 40: link("node3", { seconds: 100 }), 45: run("node3"), 60: { op: "node.ring", node: "node1", up: false } },
+    ...{ ends: "node2", lost: 0 },
+  },
+  "after two failures in a row, the status names the true age": {
+    jobs: both,
+    steps: {
+      55: run("node3"),
+      57: maintenance("node3", true),
+      62: power("node1", false),
+      110: maintenance("node3", false),
+      120: power("node2", false),
+      125: power("node1", true),
+    },
+    lost: 60,
+  },
+  "a guest goes on from its copy when the pool of its living host is lost": {
+    steps: { 40: run("node2"), 45: { op: "pool.lose", node: "node1" } },
+    ...{ ends: "node2", lost: 6, settles: 110, defect: "starts-any-data" },
+  },
+  "the copy stays when its job is deleted after the pool came back empty": {
+    guest: { max_data_age: 5 },
+    steps: {
+      45: { op: "pool.mend", node: "node1", empty: true },
+      60: { op: "job.delete", service, target: "node2" },
+      80: { op: "service.consent", service },
+    },
+    ...{ ends: "node2", lost: 45 },
+  },
+  "a full pool is left": {
+    steps: { 40: run("node2"), 45: { op: "pool.fill", node: "node1" } },
+    ...{ ends: "node2", lost: 6, settles: 120 },
+  },
+  "a host that is switched off in order loses nothing": {
+    steps: { 60: { op: "node.shutdown", node: "node1" } },
+    ...{ ends: "node2", lost: 0, defect: "no-last-difference", brief: true },
+  },
+  "an interval of 5 s loses seconds": {
+    ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, steps: { 93: power("node1", false) } },
+    ...{ ends: "node2", lost: 6, brief: true },
+  },
+  "the copy of an idle guest stays current": {
+    ...{
+      jobs: { node2: { interval: 5 } },
+      guest: { max_data_age: 20, writes_every: 1000 },
+      steps: { 93: power("node1", false) },
+    },
+    ...{ ends: "node2", lost: 0 },
+  },
+};
+
+function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, policy = {}, settles = 60 }, defect?) {
+  const times = Object.keys(steps).map(Number);
+  const node = { power: true, network: true };
+  return simulate(
+    parseScenario({
+      ...{ name: "history", timings: "quorate", cluster: { transfer_network: true }, defect },
+      setup: {
+        nodes: { node1: node, node2: node, node3: node },
+        services: { [service]: { node: "node1", want: "started", volumes: 2, jobs, group, ...guest } },
+        ...{ groups, rules: [], policy },
+      },
+      ...{ steps: Object.values(steps).map((op) => [op]), step_times: times, end_time: times.at(-1) + settles },
+    }),
+  );
+}
+
+const violations = (events) => events.filter((event) => event.class === "violation");
+
+for (const [name, history] of Object.entries(HISTORIES)) {
+  if (!LONG && !history.brief) continue;
+  test(name, async () => {
+    const events = await play(history);
+    assert.deepEqual(violations(events), []);
+    const starts = events.filter(({ kind }) => kind === "data.start");
+    assert.ok(starts.length > 1, "it was started again");
+    for (const { record, newest, t } of starts)
+      assert.ok(newest - record <= history.lost, `${record} of ${newest} at ${t}`);
+    const { running_on } = events.find((event) => event.class === "final" && event.subject === service);
+    assert.equal(running_on, history.ends ?? starts.at(-1).node);
+  });
+  if (history.defect === undefined) continue;
+  test(`the planted defect ${history.defect} is found where ${name}`, async () => {
+    const events = await play({ ...history, settles: 160 }, history.defect);
+    assert.match(violations(events)[0]?.kind ?? "nothing", /^data\./);
+  });
+}

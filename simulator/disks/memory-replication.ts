@@ -1,0 +1,230 @@
+import {
+  type Arrival,
+  branchName,
+  type Command,
+  type CopyMark,
+  checkedMaker,
+  type JobId,
+  makerOf,
+  marked,
+  type Receiving,
+  type ReplicationStorage,
+  type Stamp,
+  type Step,
+  type StreamOf,
+  type Version,
+  type VersionRef,
+  type VolumeId,
+  volumeName,
+} from "../../agent/storage/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { contentsOf, type Pool, type StoredSnapshot, type Volume } from "./pool.ts";
+import type { PoolAccess } from "./pool-access.ts";
+
+/** Snapshots and streams of `MemoryStorage`. */
+export class MemoryReplication implements ReplicationStorage {
+  readonly #access: PoolAccess;
+
+  constructor(access: PoolAccess) {
+    this.#access = access;
+  }
+
+  async atomicSnapshots(): Promise<boolean> {
+    return true;
+  }
+
+  async snapshot(ids: readonly VolumeId[], name: string, _job: JobId, stamp?: Stamp): Promise<void> {
+    const pool = await this.#access.allocate();
+    const volumes = ids.map((id) => pool.get(id));
+    if (volumes.some(({ snapshots }) => snapshots.some((snapshot) => snapshot.name === name)))
+      throw new QuorateError("NameTaken", `a snapshot ${name} exists already`);
+    const createdAt = Math.floor(this.#access.agent.wallMs() / 1000);
+    for (const { content, snapshots } of volumes) {
+      const order = pool.world.next();
+      const made = { id: `${order}`, name, createdAt, content };
+      pool.world.snapshots.set(made.id, made);
+      snapshots.push({ ...made, order, heldBy: new Set(), newestOn: [], stamp });
+    }
+  }
+
+  async stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void> {
+    const volume = (await this.#access.change()).get(id);
+    (version === undefined ? volume : snapshotOf(volume, version)).stamp = stamp;
+  }
+
+  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
+    const { content, snapshots } = (await this.#access.read()).get(id);
+    return snapshots.some((snapshot) => snapshot.id === since.id && snapshot.content === content);
+  }
+
+  async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
+    const pool = await this.#access.change();
+    requireBase(pool, id, { from: newest.id, to: newest.id });
+    pool.get(id).replicaOf ??= job;
+  }
+
+  /** Nobody runs the command: see `transfers.ts`. */
+  send(id: VolumeId, { to }: Step): Command {
+    return { command: "send", args: [volumeName(id), to.name] };
+  }
+
+  async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
+    requireBase(await this.#access.read(), id, stream);
+    return {
+      command: { command: "receive", args: [volumeName(id)] },
+      headBytes: 0,
+      check: () => undefined,
+      commit: async (arrival) => arrive(await this.#access.allocate(), id, stream, arrival),
+      discard: async () => undefined,
+    };
+  }
+
+  async mark(id: VolumeId, marks: readonly CopyMark[]): Promise<void> {
+    mark((await this.#access.change()).get(id), marks);
+  }
+
+  async hold(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
+    for (const { name, heldBy } of (await this.#access.change()).get(id).snapshots)
+      if (names.includes(name)) heldBy.add(job);
+  }
+
+  async release(id: VolumeId, job: JobId, names: readonly string[]): Promise<void> {
+    for (const { name, heldBy } of (await this.#access.read()).find(id)?.snapshots ?? [])
+      if (names.includes(name)) heldBy.delete(job);
+  }
+
+  async discard(id: VolumeId, job: JobId, old: readonly VersionRef[]): Promise<{ kept: string[] }> {
+    const pool = await this.#access.change();
+    const volume = pool.find(id);
+    return { kept: volume === undefined ? [] : discard(pool, volume, job, old) };
+  }
+
+  async rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void> {
+    const pool = await this.#access.change();
+    const volume = requireCopy(pool.get(id));
+    const base = snapshotOf(volume, to);
+    const newer = volume.snapshots.filter(({ order }) => order > base.order);
+    requireNone(discard(pool, volume, job, newer));
+    const { content } = volume;
+    volume.content = base.content;
+    pool.world.onRemoved(pool.node, id, [content]);
+  }
+
+  async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {
+    const pool = await this.#access.change();
+    const volume = ranElsewhere ? pool.get(id) : requireCopy(pool.get(id));
+    const { order, content } = snapshotOf(volume, to);
+    const name = keep(pool, volume, wallMs);
+    const snapshots = volume.snapshots.filter((snapshot) => snapshot.order <= order);
+    pool.put({ id: volume.id, guest: volume.guest, replicaOf: job, content, snapshots });
+    return name;
+  }
+
+  /** A copy never loses its name here. */
+  async finishBranch(): Promise<boolean> {
+    return false;
+  }
+
+  async setAside(id: VolumeId, wallMs: number): Promise<string> {
+    const pool = await this.#access.change();
+    return keep(pool, pool.get(id), wallMs);
+  }
+
+  async remove(id: VolumeId, job: JobId): Promise<void> {
+    const pool = await this.#access.change();
+    const volume = pool.find(id);
+    if (volume === undefined) return;
+    if (volume.replicaOf !== job) throw new QuorateError("NotOurs", `${volumeName(id)} is no copy of job ${job}`);
+    requireNone(discard(pool, volume, job, volume.snapshots));
+    pool.volumes.delete(volumeName(id));
+    pool.world.onRemoved(pool.node, id, contentsOf(volume));
+  }
+
+  failure(error: QuorateError): QuorateError {
+    return error;
+  }
+}
+
+export function versionsOf({ id: volume, snapshots }: Volume): Version[] {
+  return snapshots.map(({ heldBy, content: _, newestOn, ...version }) => {
+    const job = makerOf(volume, version.name);
+    return { ...version, holds: heldBy.size, ...(newestOn.length > 0 && { newestOn }), ...(job && { job }) };
+  });
+}
+
+export function mark(volume: Volume, marks: readonly CopyMark[]): void {
+  for (const { version, newestOn } of marked(versionsOf(volume), marks))
+    snapshotOf(volume, version).newestOn = newestOn;
+}
+
+/** After its newest snapshot. */
+export function isWritten({ content, snapshots }: Volume): boolean {
+  return content !== snapshots.at(-1)?.content;
+}
+
+/** A stream destroys nothing: it continues only from the very state of its base. */
+function requireBase(pool: Pool, id: VolumeId, { from }: StreamOf): void {
+  const name = volumeName(id);
+  if (from === undefined) {
+    if (pool.find(id) !== undefined) throw new QuorateError("NameTaken", `${name} exists already`);
+    return;
+  }
+  const volume = pool.get(id);
+  if (volume.snapshots.at(-1)?.id !== from) throw new QuorateError("Diverged", `${name} does not end with the base`);
+  if (isWritten(volume)) throw new QuorateError("TargetModified", `${name} was written after the base`);
+}
+
+function arrive(pool: Pool, id: VolumeId, stream: StreamOf, { job, guest, marks = [], stamp }: Arrival): void {
+  requireBase(pool, id, stream);
+  const snapshot = pool.world.snapshots.get(stream.to);
+  if (snapshot === undefined) throw new QuorateError("StreamBroken", `no snapshot has the id ${stream.to}`);
+  const { content, name } = snapshot;
+  const volume = pool.find(id) ?? pool.put({ id: { vmid: id.vmid, volume: id.volume }, content, snapshots: [] });
+  const heldBy = new Set([makerOf(id, name) ?? job]);
+  volume.snapshots.push({ ...snapshot, order: pool.world.next(), heldBy, newestOn: [], stamp });
+  Object.assign(volume, { content, replicaOf: job, guest: guest ?? volume.guest });
+  mark(volume, marks);
+}
+
+/** @returns the names of those that somebody else holds */
+function discard(pool: Pool, volume: Volume, job: JobId, old: readonly VersionRef[]): string[] {
+  const named = old.flatMap(({ id, name }) => {
+    const maker = checkedMaker(volume.id, name);
+    const snapshot = volume.snapshots.find((each) => each.name === name);
+    if (snapshot !== undefined && snapshot.id !== id) throw new QuorateError("NotOurs", `${name} has another id`);
+    return snapshot === undefined ? [] : [{ snapshot, maker }];
+  });
+  for (const { snapshot, maker } of named) for (const holder of [maker, job]) snapshot.heldBy.delete(holder);
+  const gone = named.map(({ snapshot }) => snapshot).filter(({ heldBy }) => heldBy.size === 0);
+  volume.snapshots = volume.snapshots.filter((snapshot) => !gone.includes(snapshot));
+  const contents = gone.map(({ content }) => content);
+  pool.world.onRemoved(pool.node, volume.id, contents);
+  return named.filter(({ snapshot }) => !gone.includes(snapshot)).map(({ snapshot }) => snapshot.name);
+}
+
+/** Turns the volume into a branch. @returns its name */
+function keep(pool: Pool, volume: Volume, wallMs: number): string {
+  const { id, guest, replicaOf } = volume;
+  const name = branchName(id, wallMs);
+  if (pool.branches.has(name)) throw new QuorateError("NameTaken", `${name} exists already`);
+  const cause = replicaOf === undefined ? "NodeLost" : "NewerCopy";
+  const keptAt = wallMs - (wallMs % 1000);
+  pool.branches.set(name, { name, volume: id, keptAt, guest, cause, bytes: 1, hasForeignData: false, kept: volume });
+  pool.volumes.delete(volumeName(id));
+  return name;
+}
+
+function snapshotOf(volume: Volume, { id, name }: VersionRef): StoredSnapshot {
+  const snapshot = volume.snapshots.find((each) => each.id === id);
+  if (snapshot === undefined) throw new QuorateError("DataMissing", `${volumeName(volume.id)} has no ${name}`);
+  return snapshot;
+}
+
+function requireCopy(volume: Volume): Volume {
+  if (volume.replicaOf !== undefined) return volume;
+  throw new QuorateError("NotOurs", `${volumeName(volume.id)} is a guest's own disk`);
+}
+
+function requireNone(held: readonly string[]): void {
+  if (held.length > 0) throw new QuorateError("Locked", `${held.join(", ")} is held by somebody else`);
+}

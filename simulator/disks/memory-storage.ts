@@ -1,0 +1,139 @@
+import {
+  type ActiveVolume,
+  type FoundVolume,
+  type KeptBranches,
+  marksOfTakeOver,
+  type ReplicationStorage,
+  requireGuest,
+  type StorageDriver,
+  type VolumeId,
+  type VolumeState,
+  volumeName,
+} from "../../agent/storage/index.ts";
+import type { StorageState } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { isWritten, MemoryReplication, mark, versionsOf } from "./memory-replication.ts";
+import { contentsOf, STORAGE, type Volume } from "./pool.ts";
+import type { PoolAccess } from "./pool-access.ts";
+
+const POOL_BYTES = 2 ** 40;
+const RECORD_BYTES = 4096;
+
+/** The storage driver of a simulated host. It behaves like ZFS without bookmarks and resumable streams. */
+export class MemoryStorage implements StorageDriver {
+  readonly name = STORAGE;
+  readonly type = "Memory";
+  readonly shared = false;
+  readonly replication: ReplicationStorage;
+  readonly branches: KeptBranches;
+  readonly #access: PoolAccess;
+
+  constructor(access: PoolAccess) {
+    this.#access = access;
+    this.replication = new MemoryReplication(access);
+    this.branches = keptBranches(access);
+  }
+
+  async ensureVolume(id: VolumeId, { guest }: { guest?: string }): Promise<{ path: string }> {
+    await this.requireGuest(id, guest);
+    const pool = await this.#access.allocate();
+    requireOwn(pool.find(id) ?? pool.put({ id: idOf(id), guest, content: undefined, snapshots: [] }));
+    return { path: pathOf(volumeName(id)) };
+  }
+
+  async requireGuest(id: VolumeId, guest: string | undefined): Promise<void> {
+    requireGuest(volumeName(id), (await this.#access.read()).find(id)?.guest, guest, "adopt it");
+  }
+
+  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
+    await this.requireGuest(id, guest);
+    const volume = (await this.#access.change()).get(id);
+    if (volume.replicaOf !== undefined) {
+      mark(volume, marksOfTakeOver(versionsOf(volume)));
+      volume.tookOverAt = volume.snapshots.at(-1)?.order;
+      volume.replicaOf = undefined;
+    }
+    volume.guest ??= guest;
+    return { path: pathOf(volumeName(id)), direct: false };
+  }
+
+  async grow(id: VolumeId): Promise<boolean> {
+    requireOwn((await this.#access.read()).get(id));
+    return false;
+  }
+
+  async deactivate(): Promise<void> {
+    await this.#access.change();
+  }
+
+  async health(): Promise<StorageState> {
+    return this.#access.pool.state;
+  }
+
+  async list(): Promise<FoundVolume[]> {
+    return [...(await this.#access.read()).volumes.values()].map(found);
+  }
+
+  async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
+    const volume = (await this.#access.change()).find(id);
+    if (volume?.guest === undefined || !from.includes(volume.guest)) return false;
+    volume.guest = to;
+    return true;
+  }
+
+  async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
+    const pool = await this.#access.read();
+    return ids.map((id) => {
+      const volume = pool.find(id);
+      if (volume === undefined) return { id, exists: false, versions: [] };
+      const { incarnation, tookOverAt, stamp, replicaOf } = volume;
+      return {
+        ...found(volume),
+        id,
+        exists: true,
+        versions: versionsOf(volume),
+        incarnation,
+        ...(replicaOf === undefined && { stamp }),
+        writtenBytes: isWritten(volume) ? RECORD_BYTES : 0,
+        ...(tookOverAt !== undefined && { tookOverAt }),
+      };
+    });
+  }
+}
+
+function keptBranches(access: PoolAccess): KeptBranches {
+  const unsupported = async () => {
+    throw new QuorateError("NotSupported", "no simulated administrator promotes or inspects data");
+  };
+  return {
+    list: async () => [...(await access.read()).branches.values()].map(({ kept: _, ...branch }) => branch),
+    poolBytes: async () => POOL_BYTES,
+    replace: unsupported,
+    show: unsupported,
+    open: async (name) => ({ path: pathOf(name) }),
+    close: async () => undefined,
+    destroy: async (name) => {
+      const pool = await access.change();
+      const { kept } = pool.branches.get(name) ?? {};
+      pool.branches.delete(name);
+      if (kept !== undefined) pool.world.onRemoved(pool.node, kept.id, contentsOf(kept));
+    },
+  };
+}
+
+function found({ id, guest, replicaOf }: Volume): FoundVolume {
+  return { id, ...(guest !== undefined && { guest }), ...(replicaOf !== undefined && { replicaOf }) };
+}
+
+function requireOwn({ id, replicaOf }: Volume): void {
+  if (replicaOf !== undefined)
+    throw new QuorateError("VolumeIsReplica", `${volumeName(id)} is the target of job ${replicaOf}`);
+}
+
+function idOf({ vmid, volume }: VolumeId): VolumeId {
+  return { vmid, volume };
+}
+
+function pathOf(name: string): string {
+  return `/${STORAGE}/${name}`;
+}

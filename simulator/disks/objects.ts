@@ -1,0 +1,61 @@
+/** The guests of a scenario that have local disks, and the objects that replicate them. */
+import type { VolumeId } from "../../agent/storage/index.ts";
+import type { ClusterStorage, GuestVolume, ReplicationJobSpec, ReplicationPolicySpec } from "../../crds/index.ts";
+import type { Scenario, ScenarioJob, ScenarioService } from "../scenario.ts";
+import { STORAGE } from "./pool.ts";
+
+export const STORAGES: ClusterStorage[] = [{ name: STORAGE, type: "ZFS", dataset: STORAGE, shared: false }];
+
+/** Its value is the name of the guest, and of the ReplicationPolicy that selects it. */
+export const POLICY_LABEL = "policy";
+
+export function hasDisks({ services }: Scenario): boolean {
+  return Object.values(services).some(({ volumes }) => volumes > 0);
+}
+
+/** Guests are often called by their number, such as vm:100. */
+export function vmidOf(id: string): number | undefined {
+  const vmid = Number(/\d+$/.exec(id)?.[0]);
+  return vmid >= 100 ? vmid : undefined;
+}
+
+export function volumeSpecs({ volumes }: ScenarioService): GuestVolume[] {
+  return Array.from({ length: volumes }, (_, i) => ({
+    name: `disk${i + 1}`,
+    storageName: STORAGE,
+    size: "1Gi",
+    replicate: true,
+  }));
+}
+
+export function volumeIds(id: string, service: ScenarioService): VolumeId[] {
+  return volumeSpecs(service).map(({ name }) => ({ vmid: vmidOf(id) ?? 0, volume: name }));
+}
+
+export function jobName(guest: string, target: string): string {
+  return `${guest}.${target}`;
+}
+
+export function jobSpec(guestName: string, targetNodeName: string, job: ScenarioJob): ReplicationJobSpec {
+  return { guestName, targetNodeName, ...settings(job), removalPolicy: "Delete" };
+}
+
+export function policySpec(guest: string, policy: ScenarioJob): ReplicationPolicySpec {
+  return {
+    guestSelector: { matchLabels: { [POLICY_LABEL]: guest } },
+    targets: { count: policy.count ?? 1 },
+    ...settings(policy),
+    removalDelaySeconds: 10,
+  };
+}
+
+function settings({ schedule = "*/15", interval }: ScenarioJob) {
+  return {
+    schedule,
+    ...(interval !== undefined && { intervalSeconds: interval }),
+    timeZone: "UTC",
+    suspend: false,
+    transfer: { compression: "Auto" as const },
+    retention: { source: { last: 0 }, target: { last: 0 } },
+  };
+}

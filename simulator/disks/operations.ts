@@ -1,0 +1,67 @@
+/** Operations of a scenario on pools, on the network for copies, and on the objects of replication. */
+import {
+  DATA_LOSS_ANNOTATION,
+  GUESTS,
+  HA_RESOURCES,
+  REPLICATION_JOBS,
+  REPLICATION_POLICIES,
+} from "../../crds/index.ts";
+import { change, create, remove } from "../administration.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Op, ScenarioJob } from "../scenario.ts";
+import type { Stage } from "../stage.ts";
+import { jobName, jobSpec, POLICY_LABEL } from "./objects.ts";
+
+const node = (op: Op): string => String(op.node);
+const guest = (op: Op): string => String(op.service);
+const job = (op: Op): string => jobName(guest(op), String(op.target));
+
+const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
+  "pool.lose": (op, { disks }) => disks.setPool(node(op), "Missing"),
+  "pool.fill": (op, { disks }) => disks.pool(node(op)).state !== "Missing" && disks.setPool(node(op), "Full"),
+  "pool.suspend": (op, { disks }) => disks.pool(node(op)).state !== "Missing" && disks.setPool(node(op), "Suspended"),
+  /** With `empty`, it is a new pool on new disks. */
+  "pool.mend": (op, { disks }) => disks.setPool(node(op), "Available", { isEmpty: op.empty === true }),
+  /** The host's network for copies is down while `up` is false. With `seconds`, each stream to the host takes so long. */
+  "transfer.link": (op, { disks: { transfers } }) => {
+    if (op.up === false) transfers.cut.add(node(op));
+    else transfers.cut.delete(node(op));
+    if (typeof op.seconds === "number") transfers.slow.set(node(op), op.seconds * 1000);
+    else transfers.slow.delete(node(op));
+  },
+  "job.run": (op, world) => change(world, REPLICATION_JOBS, job(op), { spec: { runNow: `${world.time.now}` } }),
+  "job.add": (op, world) =>
+    create(world, REPLICATION_JOBS, {
+      metadata: { namespace: NAMESPACE, name: job(op) },
+      spec: jobSpec(guest(op), String(op.target), op as ScenarioJob),
+    }),
+  /** With `keep`, its copies are to stay. */
+  "job.delete": (op, world) => {
+    if (op.keep === true) change(world, REPLICATION_JOBS, job(op), { spec: { removalPolicy: "Keep" } });
+    remove(world, REPLICATION_JOBS, job(op));
+  },
+  "policy.delete": (op, world) => remove(world, REPLICATION_POLICIES, guest(op)),
+  "policy.unselect": (op, world) =>
+    change(world, GUESTS, guest(op), { metadata: { labels: { [POLICY_LABEL]: null } } }),
+  /** A person accepts the loss for which the guest waits. */
+  "service.consent": (op, world) => {
+    const { status } = world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: guest(op) }) ?? {};
+    if (status?.state !== "Recovery") return;
+    const annotations = { [DATA_LOSS_ANNOTATION]: status.command?.uid };
+    change(world, HA_RESOURCES, guest(op), { metadata: { annotations } });
+  },
+};
+
+/** @returns false when the operation is none of these */
+export function operateOnDisks(op: Op, world: Stage): boolean {
+  if (op.op === "repair") repair(world);
+  const operation = Object.hasOwn(OPERATIONS, op.op) ? OPERATIONS[op.op] : undefined;
+  operation?.(op, world);
+  return operation !== undefined;
+}
+
+function repair({ disks }: Stage): void {
+  for (const pool of disks.pools) disks.setPool(pool.node, "Available");
+  disks.transfers.cut.clear();
+  disks.transfers.slow.clear();
+}

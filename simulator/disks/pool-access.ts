@@ -1,0 +1,43 @@
+import { QuorateError } from "../../lib/errors.ts";
+import type { Process } from "../process.ts";
+import { type Pool, STORAGE } from "./pool.ts";
+
+/** Hosts and agents can die between two changes. */
+const CHANGE_MS = 20;
+/** A command on a suspended pool is given up after this. */
+const COMMAND_TIMEOUT_MS = 30_000;
+
+/** How an agent reaches its pool. Each call resolves when the operation can be carried out. */
+export class PoolAccess {
+  readonly pool: Pool;
+  readonly agent: Process;
+
+  constructor(pool: Pool, agent: Process) {
+    this.pool = pool;
+    this.agent = agent;
+  }
+
+  /** @throws QuorateError StorageMissing, CommandTimeout */
+  async read(): Promise<Pool> {
+    const { pool, agent } = this;
+    if (!agent.runs) await agent.sleep(1);
+    for (let waited = 0; pool.state === "Suspended"; waited += 1000) {
+      if (waited >= COMMAND_TIMEOUT_MS) throw new QuorateError("CommandTimeout", `${STORAGE} does not answer`);
+      await agent.sleep(1000);
+    }
+    if (pool.state === "Missing") throw new QuorateError("StorageMissing", `${STORAGE} is not on ${pool.node}`);
+    return pool;
+  }
+
+  async change(): Promise<Pool> {
+    await this.agent.sleep(CHANGE_MS);
+    return this.read();
+  }
+
+  /** A change that needs room. @throws QuorateError NoSpace */
+  async allocate(): Promise<Pool> {
+    const pool = await this.change();
+    if (pool.state === "Full") throw new QuorateError("NoSpace", `${STORAGE} on ${pool.node} is full`);
+    return pool;
+  }
+}

@@ -1,0 +1,108 @@
+import {
+  type JobId,
+  type KeptBranch,
+  type Stamp,
+  type Version,
+  type VolumeId,
+  volumeName,
+} from "../../agent/storage/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Content } from "./records.ts";
+
+export const STORAGE = "tank";
+
+export type PoolState = "Available" | "Missing" | "Suspended" | "Full";
+
+/** What is the same of a snapshot on every host. */
+export interface Snapshot extends Pick<Version, "id" | "name" | "createdAt"> {
+  readonly content: Content;
+}
+
+export interface StoredSnapshot extends Snapshot {
+  readonly order: number;
+  readonly heldBy: Set<JobId>;
+  newestOn: readonly string[];
+  stamp?: Stamp | undefined;
+}
+
+export interface Volume {
+  readonly id: VolumeId;
+  readonly incarnation: string;
+  guest?: string | undefined;
+  replicaOf?: JobId | undefined;
+  tookOverAt?: number | undefined;
+  stamp?: Stamp | undefined;
+  content: Content;
+  /** The oldest first. */
+  snapshots: StoredSnapshot[];
+}
+
+export interface Branch extends KeptBranch {
+  readonly kept: Volume;
+}
+
+/** What the pools of a world share. */
+export interface PoolSurroundings {
+  /** Each call gives a higher number. */
+  readonly next: () => number;
+  /** By their ids. A stream names its snapshot, and carries nothing. */
+  readonly snapshots: Map<string, Snapshot>;
+  /** An agent has removed these data from a pool. */
+  readonly onRemoved: (node: string, id: VolumeId, contents: readonly Content[]) => void;
+}
+
+/** The local storage of one host. It outlasts boots and agents. */
+export class Pool {
+  readonly node: string;
+  readonly world: PoolSurroundings;
+  state: PoolState = "Available";
+  /** By `volumeName`. */
+  readonly volumes = new Map<string, Volume>();
+  readonly branches = new Map<string, Branch>();
+
+  constructor(node: string, world: PoolSurroundings) {
+    this.node = node;
+    this.world = world;
+  }
+
+  find(id: VolumeId): Volume | undefined {
+    return this.volumes.get(volumeName(id));
+  }
+
+  /** @throws QuorateError DataMissing */
+  get(id: VolumeId): Volume {
+    const volume = this.find(id);
+    if (volume === undefined) throw new QuorateError("DataMissing", `${volumeName(id)} is not on ${this.node}`);
+    return volume;
+  }
+
+  /** Puts a volume with a new identity under its name. */
+  put(volume: Omit<Volume, "incarnation">): Volume {
+    const made = { ...volume, incarnation: `${this.world.next()}` };
+    this.volumes.set(volumeName(volume.id), made);
+    return made;
+  }
+
+  /** All states of this volume that can be read here: from its disk, its snapshots and its branches. */
+  contents(id: VolumeId): Content[] {
+    const kept = [...this.branches.values()].map(({ kept }) => kept);
+    const volumes = [this.find(id), ...kept.filter((volume) => volumeName(volume.id) === volumeName(id))];
+    return volumes.flatMap((volume) => (volume === undefined ? [] : contentsOf(volume)));
+  }
+
+  /** The newest state that all these volumes have. Undefined: a guest with them cannot start here. */
+  startable(ids: readonly VolumeId[]): { readonly content: Content } | undefined {
+    const volumes = ids.flatMap((id) => this.find(id) ?? []);
+    const [first] = volumes;
+    if (first === undefined || volumes.length < ids.length) return undefined;
+    if (volumes.every(({ replicaOf }) => replicaOf === undefined))
+      return volumes.every(({ content }) => content === first.content) ? first : undefined;
+    return first.snapshots.findLast(({ name }) =>
+      volumes.every(({ snapshots }) => snapshots.some((snapshot) => snapshot.name === name)),
+    );
+  }
+}
+
+export function contentsOf({ content, snapshots }: Volume): Content[] {
+  return [content, ...snapshots.map((snapshot) => snapshot.content)];
+}

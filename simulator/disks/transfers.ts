@@ -1,0 +1,162 @@
+/** The network for copies. Requests reach the shipped `answer` of the other agent. Connections, certificates and streams are simulated. */
+import type { ReplicationTarget, Transport, VolumeStream } from "../../agent/replication/index.ts";
+import {
+  answer,
+  type Request,
+  type Result,
+  requireMember,
+  type ServedVolumes,
+  type Streams,
+  type TransferServer,
+} from "../../agent/replication/transfer/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Process } from "../process.ts";
+import type { PoolAccess } from "./pool-access.ts";
+
+const REQUEST_MS = 5;
+const STREAM_MS = 200;
+const LOOK_MS = 500;
+/** The timeouts of the real client. */
+const CONNECT_WITHIN_MS = 10_000;
+const SILENCE_MS = 30_000;
+
+interface Server {
+  readonly options: ServedVolumes;
+  readonly agent: Process;
+  readonly streams: Streams;
+}
+
+/** The sender's side of a stream. It resolves when all is sent. */
+type Sending = (receiver: Process, stopped: AbortSignal) => Promise<void>;
+
+export class Transfers {
+  /** Hosts whose network for copies is down. */
+  readonly cut = new Set<string>();
+  /** By host: how long a stream to it takes, in milliseconds, where that is longer than usual. */
+  readonly slow = new Map<string, number>();
+  readonly #servers = new Map<string, Server>();
+  readonly #linked: (one: string, other: string) => boolean;
+
+  constructor(linked: (one: string, other: string) => boolean) {
+    this.#linked = linked;
+  }
+
+  reaches(one: string, other: string): boolean {
+    return !this.cut.has(one) && !this.cut.has(other) && this.#linked(one, other);
+  }
+
+  /** The transport of one agent. */
+  of(access: PoolAccess): Transport {
+    const { agent, pool } = access;
+    return {
+      identity: { current: async () => ({ identity: { ca: "", cert: "", key: "" }, renewed: false }) },
+      serve: async (options) => this.#serve(pool.node, { ...options, clock: agent }, agent, options.listen.port),
+      connect: ({ node }) => targetOf((...asked) => this.#ask(access, node, ...asked), this.#sending(access, node)),
+    };
+  }
+
+  #serve(node: string, options: ServedVolumes, agent: Process, port: number): TransferServer {
+    const streams = { receives: new Map() } as Streams;
+    this.#servers.set(node, { options, agent, streams });
+    const abort = async (vmid?: number) => {
+      const chosen = [...streams.receives.values()].filter((receive) => (vmid ?? receive.vmid) === receive.vmid);
+      for (const receive of chosen) receive.abort.abort();
+      await Promise.all(chosen.map(({ done }) => done));
+    };
+    return { port, listenOn: async () => undefined, setIdentity: () => undefined, abortReceives: abort, close: abort };
+  }
+
+  async #ask({ agent, pool }: PoolAccess, node: string, request: Request, sending?: Sending): Promise<Result> {
+    const from = pool.node;
+    await agent.sleep(REQUEST_MS);
+    const server = this.#servers.get(node);
+    const isHeard = () => server?.agent.runs === true && this.reaches(from, node);
+    if (server === undefined || !isHeard()) {
+      await agent.sleep(CONNECT_WITHIN_MS);
+      throw new QuorateError("NetworkUnreachable", `node "${node}" cannot be reached`);
+    }
+    const options = { ...server.options, ...(sending && { receiveStream: receiving(server.agent, sending) }) };
+    const connection = { addresses: { local: "" } } as Parameters<typeof answer>[2];
+    const answered = requireMember(options, from).then(() =>
+      answer(request, from, connection, options, server.streams),
+    );
+    const over = new AbortController();
+    try {
+      const result = await Promise.race([answered, silence(agent, isHeard, over.signal)]);
+      if (!isHeard()) await silence(agent, () => false, over.signal);
+      return result;
+    } catch (error) {
+      throw classify(error);
+    } finally {
+      over.abort();
+      // A frozen or dead sender does not see the answer.
+      if (!agent.runs) await agent.sleep(1);
+    }
+  }
+
+  #sending({ agent, pool }: PoolAccess, node: string): (stream: VolumeStream) => Sending {
+    return ({ volume, step, signal }) =>
+      async (receiver, stopped) => {
+        const began = receiver.elapsedMs();
+        const either = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
+        for (let pause = STREAM_MS; receiver.elapsedMs() - began < (this.slow.get(node) ?? 1); pause = LOOK_MS) {
+          await receiver.sleep(pause, either).catch(() => {
+            throw new QuorateError("Aborted", `the transfer to node "${node}" was aborted`);
+          });
+          if (!agent.runs || !this.reaches(pool.node, node))
+            throw new QuorateError("ConnectionLost", `the stream from node "${pool.node}" ended`);
+          const isReadable = pool.state === "Available" || pool.state === "Full";
+          const has = (id: string) => pool.find(volume)?.snapshots.some((snapshot) => snapshot.id === id) === true;
+          if (!isReadable || !has(step.to.id) || !has((step.from ?? step.to).id))
+            throw new QuorateError("CommandFailed", `${step.to.name} cannot be read on ${pool.node}`);
+        }
+      };
+  }
+}
+
+function receiving(agent: Process, sending: Sending): NonNullable<ServedVolumes["receiveStream"]> {
+  return async ({ storage, volume, stream, arrival, signal, admit }) => {
+    const arriving = await storage.receive(volume, stream);
+    await sending(agent, signal);
+    await admit();
+    if (signal.aborted) throw new QuorateError("Aborted", "the receive was aborted");
+    await arriving.commit(arrival);
+    return 1;
+  };
+}
+
+/** Rejects when the other side has not been heard for too long. */
+async function silence(agent: Process, isHeard: () => boolean, over: AbortSignal): Promise<never> {
+  do await agent.sleep(SILENCE_MS, over);
+  while (isHeard());
+  throw new QuorateError("ConnectionLost", "the other node is silent");
+}
+
+function targetOf(
+  send: (request: Request, sending?: Sending) => Promise<Result>,
+  sending: (stream: VolumeStream) => Sending,
+): ReplicationTarget {
+  const ask = <Op extends Request["op"]>(request: Request & { readonly op: Op }, stream?: Sending) =>
+    send(request, stream) as Promise<Result<Op>>;
+  return {
+    session: (work) => work(),
+    describe: async (volumes) => {
+      const states = await ask({ op: "describe", volumes });
+      return volumes.flatMap((id, i) => states.slice(i, i + 1).map((state) => ({ ...state, id })));
+    },
+    receive: (stream) => {
+      const { job, volume, step, marks, stamp } = stream;
+      const ends = { to: step.to.id, ...(step.from && { from: step.from.id }) };
+      return ask(
+        { op: "receive", job, volume, stream: ends, ...(marks && { marks }), ...(stamp && { stamp }) },
+        sending(stream),
+      );
+    },
+    confirm: async (job, volume, version, stamp) => void (await ask({ op: "confirm", job, volume, version, stamp })),
+    discard: (job, volume, versions) => ask({ op: "discard", job, volume, versions }),
+    rollBack: async (job, volume, to) => void (await ask({ op: "roll-back", job, volume, to })),
+    branchOff: async (job, volume, to) => (await ask({ op: "branch-off", job, volume, to })).kept,
+    setAside: async (job, volume) => (await ask({ op: "set-aside", job, volume })).kept,
+    remove: async (job, volume) => void (await ask({ op: "remove", job, volume })),
+  };
+}
