@@ -102,6 +102,7 @@ function withVolume(
       },
     ],
     replication: {
+      stamp: async () => undefined,
       branchOff: async (_id: unknown, _job: string, to: { name: string }) => void rolledBack.push(to.name),
     },
   });
@@ -253,6 +254,7 @@ class Node {
       },
       inspect: async ([id]: { vmid: number; volume: string }[]) => [this.#state(id)],
       replication: {
+        stamp: async () => undefined,
         branchOff: async ({ volume }: { volume: string }, _job: string, to: { name: string }) => {
           this.takenBack.push(`${volume}@${to.name}`);
           const disk = this.disks[volume] ?? assert.fail(volume);
