@@ -51,6 +51,13 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(find({ n2: [copy(3, 1, 0, { dataTime: "2026-11-22T00:00:00Z" })] })[1].time, UNKNOWN_TIME);
   });
 
+  it("are the newest where the highest run is, when the status is from a backup", () => {
+    const own = (run) => [copy(run, 0, 1, { role: "Own", final: true })];
+    const [n1, n2] = find({ n1: own(3), n2: own(5) });
+    assert.deepEqual([n1.is, n1.isOutdated, n2.is], ["Older", true, "Newest"]);
+    assert.equal(kinds({ n1: own(4), n2: own(3) })[0], "Newest", "the status may lag behind a start");
+  });
+
   it("are none on a lost or failed storage, also where it ran last", () => {
     const full = { storages: [{ name: "tank", state: "Full" }], disks: [copy(3, 1, 2)] };
     assert.deepEqual(kinds({ n1: [copy(3, 1, 2, { role: "Missing" })], n2: full }), [

@@ -21,6 +21,8 @@ export interface UsableData {
   readonly time: number;
   /** How a start command names them. */
   readonly chosen: ChosenData;
+  /** The Guest says that it last ran with them, but another node reports a later run. Its status is from a backup. */
+  readonly isOutdated?: true;
 }
 
 /** `NoCopy`: the volume has to be sent there first. `NoStorage`: the Cluster does not give the node the volume's storage. */
@@ -45,7 +47,13 @@ export function currentRun({ status }: Guest): number | undefined {
 
 /** What the guest would start from on each of these nodes. */
 export function dataByNode(guest: Guest, nodes: readonly string[], sources: DataSources): Map<string, NodeData> {
-  const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources)]));
+  const runs = sources.inventories.flatMap(({ status }) =>
+    disksOf(guest, status?.disks ?? []).map(({ run = 0 }) => run),
+  );
+  const highest = Math.max(0, ...runs);
+  // The disks are the truth, also where they know of runs that the status lacks.
+  const unknownRun = highest > (guest.status?.run?.number ?? 0) ? highest : undefined;
+  const found = new Map(nodes.map((node) => [node, dataOn(node, guest, sources, unknownRun)]));
   // One copy without a lineage leaves only the clocks to compare.
   if ([...found.values()].some((data) => data.is === "Older" && data.chosen.run === undefined))
     for (const [node, data] of found) if (data.is === "Older") found.set(node, { ...data, rank: data.time });
@@ -60,11 +68,12 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
   return Date.parse(data.chosen.dataTime ?? "") >= Date.parse(chosen.dataTime ?? "");
 }
 
-function dataOn(node: string, guest: Guest, sources: DataSources): NodeData {
+function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: number | undefined): NodeData {
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
   const fresh = newVolumes(guest);
   const older: DiskReport[] = [];
+  let isOutdated = false;
   for (const volume of volumesOf(guest)) {
     const { name, storageName } = volume;
     const storage = sources.cluster.spec.storages?.find((each) => each.name === storageName);
@@ -73,16 +82,23 @@ function dataOn(node: string, guest: Guest, sources: DataSources): NodeData {
       return { is: "StorageFailed", volume };
     if (storage.shared === true || fresh.has(name) || volume.ifMissing === "CreateEmpty") continue;
     const disk = held.find((each) => each.volume === name && each.storageName === storageName);
-    if (isNewestOn(node, guest, name) && disk?.role !== "Missing") continue;
+    const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
+    if (isLast && (disk?.run ?? Infinity) >= (unknownRun ?? 0)) continue;
+    isOutdated ||= isLast;
     // Volumes of different moments would be a state that never existed.
     if (disk === undefined || !isUsable(disk) || !isSameMoment(disk, older[0] ?? disk)) return { is: "NoCopy", volume };
     older.push(disk);
   }
-  return older[0] === undefined ? NEWEST : usable(older[0], guest, sources.wallMs);
+  if (older[0] === undefined) return NEWEST;
+  return { ...usable(older[0], unknownRun ?? currentRun(guest), sources.wallMs), ...(isOutdated && { isOutdated }) };
 }
 
-function usable({ run, sequence, final, dataTime }: DiskReport, guest: Guest, wallMs: number): UsableData {
-  if (final === true && run !== undefined && run === currentRun(guest)) return NEWEST;
+function usable(
+  { run, sequence, final, dataTime }: DiskReport,
+  lastRun: number | undefined,
+  wallMs: number,
+): UsableData {
+  if (final === true && run !== undefined && run === lastRun) return NEWEST;
   const chosen = {
     ...(run !== undefined && { run }),
     ...(final === true ? { final } : sequence !== undefined && { sequence }),

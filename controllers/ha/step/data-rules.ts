@@ -1,10 +1,11 @@
 /** Rules for a guest whose node lives, but lacks its data. */
+import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
 import { place } from "./placement.ts";
-import type { World } from "./world.ts";
+import { isOnline, type World } from "./world.ts";
 
 /** After a move, the target has reported its disks within this time. */
 const ARRIVAL_GRACE = 30_000;
@@ -12,6 +13,16 @@ const ARRIVAL_GRACE = 30_000;
 /** The agent has refused the command for good, and has not started the guest. So no fence is needed to place it again. */
 export function placeAgain({ id, record: { node }, view }: Case): Change {
   const events = [haEvent("guest.data.refused", id, { node, message: view.result?.message ?? "" })];
+  return { events, to: "Recovery" };
+}
+
+/** Its agent sees only its own disks, and would take them for the newest. No start is ordered yet, and the agent says that the guest does not run. */
+export function avoidOutdatedData({ id, record: { node }, view }: Case, world: World): Change | undefined {
+  const data = dataOn(id, node, world);
+  const isKnownStopped =
+    !view.running && named(world.view.nodes, node)?.guests?.has(id) === false && isOnline(world, node);
+  if (data?.is !== "Older" || !data.isOutdated || !isKnownStopped || view.requested !== "Started") return undefined;
+  const events = [haEvent("guest.data.refused", id, { node, message: "another node has disks of a later run" })];
   return { events, to: "Recovery" };
 }
 

@@ -9,6 +9,7 @@ const groups = { g: { nodes: { n2: 2, n3: 1 }, restricted: false, failback: true
 
 const volume = { name: "root", storageName: "tank" };
 const dataAt = (time) => {
+  if (time === "Outdated") return { is: "Older", rank: 1, time: 1, chosen: {}, isOutdated: true };
   if (time === 0) return { is: "NoCopy", volume };
   if (time === Infinity) return { is: "Newest", rank: time, time, chosen: { newest: true } };
   return typeof time === "string"
@@ -108,6 +109,11 @@ describe("a guest whose node is online", () => {
     const record = { state: "Recovery", since: -60_000 };
     const moves = after({ dataTimes: { n1: minute, n2: hour, n3: Infinity }, group: "g" }, { nodes, record });
     assert.deepEqual([moves.state, moves.node, moves.target], ["Relocate", "n3", "n2"]);
+  });
+
+  it("is not started on disks that only a restored status takes for the newest", () => {
+    const given = { nodes: { n1: node({ guests: new Set() }) }, record: { state: "RequestStart" } };
+    assert.equal(after({ dataTimes: { n1: "Outdated", n2: Infinity }, running: false }, given).state, "Recovery");
   });
 
   it("leaves a failed storage only if another node can go on with it", () => {

@@ -6,7 +6,7 @@ import { named } from "../../../lib/named.ts";
 import { isDone, onAnswer } from "./answers.ts";
 import { type Change, type GuestChange, recordAfter, WAIT } from "./change.ts";
 import { dataOn, hasNewest } from "./data.ts";
-import { leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
+import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
 import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, waitUntilItLeft } from "./moves.ts";
@@ -21,7 +21,7 @@ import { isDraining, isOnline, type World } from "./world.ts";
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
 
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
-  RequestStart: [waitWhileElsewhere, startWhereLoadIsLow, start],
+  RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, start],
   RequestStartBalance: MOVING,
   Started: [
     fenceWithNode,

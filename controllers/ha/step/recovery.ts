@@ -86,7 +86,7 @@ function byWayOfHolder({ id, record, view }: Case, best: string | undefined, wor
   if (best !== undefined && hasNewest(id, best, world)) return undefined;
   const node = holderOfNewest(id, world);
   if (node === undefined) return undefined;
-  const target = view.forcedTo ?? place(id, { ...record, node }, "start", world).node;
+  const target = view.forcedTo ?? place(id, { ...record, node, triedNodes: [node] }, "retry", world).node;
   if (target === undefined || target === node) return undefined;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
   return { ...change, bind: node, record: { node, target, guarded: true } };
