@@ -66,7 +66,8 @@ MINUTES ?= 20
 SEED ?= $(shell date +%s)
 search: deps
 	@end=$$(($$(date +%s) + $(MINUTES) * 60)); seed=$$(($(SEED) * 1000)); \
-	while $(NODE) bin/main.ts search --faults 500 --seed $$seed --out build/search; do \
+	while $(NODE) bin/main.ts search --faults 500 --seed $$seed --out build/search && \
+		$(NODE) bin/main.ts search --disks --faults 200 --seed $$seed --out build/search; do \
 		[ $$(date +%s) -lt $$end ] || exit 0; seed=$$((seed + 1)); \
 	done; exit 1
 

@@ -103,6 +103,15 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
     by: "guest.runs-twice",
     until: 65,
   },
+  "override-forgotten": {
+    steps: [
+      [15, { op: "quorum.override", expected_votes: 1 }],
+      [20, cut("node1")],
+      [25, { op: "quorum.override" }],
+    ],
+    by: "guest.runs-twice",
+    until: 60,
+  },
   "watchdog-by-settings": {
     steps: [
       [20, { op: "timings.set", token_milliseconds: 500, watchdog_seconds: 60 }],

@@ -27,6 +27,7 @@ import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
+import type { Disks } from "./disks/disks.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Recorder } from "./recorder.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -41,6 +42,7 @@ export interface WatchedWorld {
   readonly time: VirtualTime;
   readonly api: MemoryApi;
   readonly corosync: Corosync;
+  readonly disks: Disks;
   readonly recorder: Recorder;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   /** Those that lead now. */
@@ -177,6 +179,8 @@ export class LateFence {
     const livesByLease = this.#speaks(host);
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
+    // It keeps its Lease while a last difference is on its way.
+    if (livesByLease && this.#world.disks.transfers.slow.size > 0) return undefined;
     // A host that wakes up believes in its last membership for a while, and may say so.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
   }

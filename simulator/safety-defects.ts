@@ -57,6 +57,17 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
       },
     }),
   },
+  "override-forgotten": {
+    summary: "time proves a host off that was cut while it ran a quorum override",
+    plant: (): Seams => {
+      const see = changed(CLUSTERS, ({ status }) => {
+        const { overrideRisk } = status?.config ?? {};
+        const config = { ...status?.config, overrideRisk: { ...overrideRisk, nodeNames: [] } };
+        return overrideRisk === undefined ? {} : { status: { ...status, config } };
+      });
+      return { controllers: (client) => through(client, { see }) };
+    },
+  },
   "watchdog-by-settings": {
     summary:
       "hosts take the watchdog's time-out of the settings at once, and the CRM goes on with the old one while these are refused",

@@ -1,6 +1,7 @@
 /** The places where a planted defect can change what a part of the simulated cluster reads or writes. */
 import type { Host } from "../agent/host/index.ts";
 import type { NodeParts, PartsOptions } from "../agent/node-parts.ts";
+import type { ReplicationTarget } from "../agent/replication/index.ts";
 import type { KeeperLine, QuorumWord } from "../keeper/index.ts";
 import type { KubeApi, KubeObject, ObjectKey, ResourceType, WatchEvent } from "../kube/index.ts";
 
@@ -15,6 +16,8 @@ export interface Seams {
   readonly agent?: (client: KubeApi, node: string) => KubeApi;
   /** What an agent has its parts made of, once the caches are there: its guests are started by it. */
   readonly starts?: (options: PartsOptions, caches: NodeCaches) => PartsOptions;
+  /** What the agent of `source` hears of another node's copies. */
+  readonly target?: (target: ReplicationTarget, source: string) => ReplicationTarget;
   /** The files and commands of a host, as its agent has them. */
   readonly host?: (host: Host) => Host;
   /** What an agent hears of its keeper. */

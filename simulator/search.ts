@@ -2,6 +2,7 @@
  * The fault search. It plays random worlds until enough faults have happened, or until an invariant fails. A failing world is reduced to a small
  * one. World `i` of a seed is always the same.
  */
+import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { randomDiskWorld } from "./disks/random-disks.ts";
 import { Random } from "./random.ts";
 import { isFault, randomWorld, scenarioFile, scenarioOf, type World } from "./random-world.ts";
@@ -16,7 +17,7 @@ export interface SearchOptions {
   readonly faults: number;
   /** A name of DEFECTS. */
   readonly defect?: string;
-  /** The guests have local disks. */
+  /** The guests have local disks, as always with a defect that loses data. */
   readonly disks?: boolean;
   /** After each world. */
   readonly onProgress?: (progress: Progress) => void;
@@ -69,7 +70,8 @@ export async function search({
 }
 
 export function worldOf(seed: number, index: number, defect?: string, disks = false): World {
-  return (disks ? randomDiskWorld : randomWorld)(new Random(seed, index), defect);
+  const hasDisks = disks || Object.hasOwn(DATA_DEFECTS, defect ?? "");
+  return (hasDisks ? randomDiskWorld : randomWorld)(new Random(seed, index), defect);
 }
 
 export function countFaults(world: World): number {

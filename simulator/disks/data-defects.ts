@@ -1,7 +1,8 @@
-/** Ways of losing data that this project once had. */
-import { DISK_INVENTORIES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+/** Ways of losing data that this project once had. If several rules prevent the same history, the defect disables all of them. */
+import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
 import { changed } from "../defect-objects.ts";
-import { through } from "../seams.ts";
+import { type Seams, through } from "../seams.ts";
 import type { Defect } from "../stage.ts";
 
 const withoutData = changed(HA_RESOURCES, ({ status }) => {
@@ -12,9 +13,7 @@ const withoutData = changed(HA_RESOURCES, ({ status }) => {
 
 /** A stopped guest seems to have its data wherever it is bound. */
 const boundAsRun = changed(GUESTS, ({ status }) =>
-  status?.state === "Stopped" && status.nodeName !== undefined
-    ? { status: { ...status, lastNodeName: status.nodeName } }
-    : {},
+  status?.nodeName === undefined ? {} : { status: { ...status, lastNodeName: status.nodeName } },
 );
 
 /** After their first run. */
@@ -22,25 +21,56 @@ const suspended = changed(REPLICATION_JOBS, ({ spec, status }) => ({
   spec: { ...spec, suspend: status?.lastSyncTime !== undefined },
 }));
 
+/** How the controllers see the disks that a node reports. */
+function reported(change: (disks: readonly DiskReport[], node: string) => readonly DiskReport[]): Seams {
+  const see = changed(DISK_INVENTORIES, ({ metadata, status }) => ({
+    status: { ...status, disks: change(status?.disks ?? [], metadata.name) },
+  }));
+  return { controllers: (client) => through(client, { see }) };
+}
+
 export const DATA_DEFECTS: Readonly<Record<string, Defect>> = {
+  "removes-unchecked": {
+    summary: "the copies of a deleted job are removed although the source has lost its disk",
+    plant: ({ disks }) => ({
+      target: (target, source) => ({
+        ...target,
+        describe: async (volumes) =>
+          (await target.describe(volumes)).map((state) =>
+            disks.pool(source).find(state.id) === undefined ? { id: state.id, exists: false, versions: [] } : state,
+          ),
+      }),
+    }),
+  },
   "starts-any-data": {
-    summary: "an agent starts a guest from whatever it has, and the CRM knows copies only from the status of jobs",
+    summary: "a guest is started, or moved, from whatever the node has that it is bound to",
     plant: () => ({
       agent: (client) => through(client, { see: withoutData }),
-      controllers: (client) =>
-        through(client, {
-          see: (type, object) => (type.plural === DISK_INVENTORIES.plural ? undefined : boundAsRun(type, object)),
-        }),
+      controllers: (client) => through(client, { see: boundAsRun }),
     }),
   },
   "copies-are-equal": {
     summary: "a preference decides between copies of different age",
+    plant: () => reported((disks) => disks.map((disk) => ({ ...disk, sequence: 1 }))),
+  },
+  "left-disk-unknown": {
+    summary: "the CRM does not know of the disk that a guest leaves behind",
+    plant: () => reported((disks) => disks.filter(({ role }) => role !== "Own")),
+  },
+  "last-difference-unknown": {
+    summary: "the CRM does not hear who got the last difference",
     plant: () => {
-      const see = changed(DISK_INVENTORIES, ({ status }) => ({
-        status: { ...status, disks: (status?.disks ?? []).map((disk) => ({ ...disk, sequence: 1 })) },
-      }));
-      return { controllers: (client) => through(client, { see }) };
+      const before = new Map<string, readonly DiskReport[]>();
+      return reported((disks, node) => {
+        if (!disks.some(({ role, final }) => role === "Copy" && final === true)) before.set(node, disks);
+        return before.get(node) ?? disks;
+      });
     },
+  },
+  "copy-seems-newer": {
+    summary: "a copy is older than the CRM believes",
+    plant: ({ clock }) =>
+      reported((disks) => disks.map((disk) => ({ ...disk, dataTime: rfc3339(clock.wallMs() + 30_000) }))),
   },
   "no-last-difference": {
     summary: "a host that stops its guests sends nothing more",

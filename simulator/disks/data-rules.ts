@@ -1,6 +1,7 @@
 /**
  * The invariants on data. They are judged by the records on the disks, never by a status. A failure becomes an event of class `violation`:
  *
+ * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
  * - data.not-newest: a guest started without records that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented.
  * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
@@ -17,6 +18,7 @@ import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
+import { TrueReports } from "./true-reports.ts";
 
 /** A node that has been healthy for so long is known to be, with all that it holds. */
 const KNOWN_MS = 25_000;
@@ -48,6 +50,7 @@ export class DataRules implements DiskObserver {
   readonly #world: Stage;
   readonly #violated: Violated;
   readonly #health: Health;
+  readonly #reports: TrueReports;
   readonly #ends = new Map<Writer, End>();
   /** Since when a guest could have been started, and under which circumstances. */
   readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
@@ -57,6 +60,7 @@ export class DataRules implements DiskObserver {
     this.#world = world;
     this.#violated = violated;
     this.#health = new Health(world);
+    this.#reports = new TrueReports(world, this.#health);
   }
 
   /** Call it after each operation, and every second. */
@@ -64,6 +68,8 @@ export class DataRules implements DiskObserver {
     this.#health.look();
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
+      const wrong = this.#reports.wrong(guest);
+      if (wrong !== undefined) this.#violated("data.wrong-report", guest.name, wrong);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
@@ -150,11 +156,9 @@ export class DataRules implements DiskObserver {
   }
 
   /** The limit counts from the time of the data to the loss of the node, which is the present at the latest. */
-  #mayUse(guest: Writer, { content }: Holder): boolean {
+  #mayUse(guest: Writer, { node, content }: Holder): boolean {
     const limit = limitMs(this.#resource(guest));
-    const { lastNodeName = "" } = this.#guestStatus(guest) ?? {};
-    if (content === guest.newest && this.#world.disks.pool(lastNodeName).startable(guest.volumes)?.content === content)
-      return true;
+    if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     return this.#world.time.now - (content?.at ?? 0) + 2000 < limit;
   }
 

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
 import { simulate } from "../testing/thread.ts";
+import { DATA_DEFECTS } from "./data-defects.ts";
 
 const service = "vm:101";
 const power = (node, on) => ({ op: "node.power", node, on });
@@ -16,7 +17,7 @@ const daily = { schedule: "daily" };
 const both = { node2: daily, node3: daily };
 const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, group: "g" };
 
-/** `ends`: where the guest runs in the end. `lost`: the most records that any start may lack. `brief`: `make test` has it too. */
+/** `ends`: where the guest runs in the end. `lost`: the most records that any start may lack. `defect`: what breaks the rules in it. */
 const HISTORIES = {
   "a stopped guest starts from its own node, which was off in between": {
     steps: {
@@ -27,7 +28,7 @@ const HISTORIES = {
       105: link("node2", {}),
       135: want("started"),
     },
-    ...{ ends: "node1", lost: 0, defect: "starts-any-data", brief: true },
+    ...{ ends: "node1", lost: 0, defect: "starts-any-data" },
   },
   "a move of a stopped guest from a node without its newest data loses nothing": {
     jobs: both,
@@ -43,29 +44,37 @@ const HISTORIES = {
     ...{ ends: "node3", lost: 0, defect: "starts-any-data" },
   },
   "a stopped guest is moved twice": {
+    long: true,
     jobs: {},
     steps: { 30: want("stopped"), 40: move("node2"), 55: move("node3"), 70: want("started") },
     ...{ ends: "node3", lost: 0 },
   },
   "the newest copy goes before a preferred node, which gets the guest afterwards": {
     ...{ jobs: both, ...preferred, steps: { 70: run("node3"), 75: power("node1", false) } },
-    ...{ ends: "node2", lost: 6, defect: "copies-are-equal", brief: true },
+    ...{ ends: "node2", lost: 6, defect: "copies-are-equal" },
   },
   "the disk that a move leaves behind is used when the target dies": {
     jobs: {},
     steps: { 50: move("node2"), 70: power("node2", false) },
-    ...{ ends: "node1", lost: 21, defect: "starts-any-data" },
+    ...{ ends: "node1", lost: 21, defect: "left-disk-unknown" },
   },
   "a host fails again after the failback": {
+    long: true,
     ...{ ...preferred, steps: { 30: power("node1", false), 70: power("node1", true), 115: power("node1", false) } },
     ...{ ends: "node2", lost: 45 },
   },
   "an isolated host sends its last difference past a run that hangs": {
-    ...{ jobs: both, policy: { on_isolation: "GiveUp" } },
+    ...{ jobs: both, policy: { isolation: "GiveUp" } },
     steps: { 40: link("node3", { seconds: 100 }), 45: run("node3"), 60: { op: "node.ring", node: "node1", up: false } },
-    ...{ ends: "node2", lost: 0 },
+    ...{ ends: "node2", lost: 0, settles: 85, long: true },
+  },
+  "the node that got the last difference goes before one whose job ran later": {
+    jobs: both,
+    steps: { 30: run("node2"), 35: link("node2", { up: false }), 45: { op: "node.ring", node: "node1", up: false } },
+    ...{ ends: "node3", lost: 0, defect: "last-difference-unknown" },
   },
   "after two failures in a row, the status names the true age": {
+    long: true,
     jobs: both,
     steps: {
       55: run("node3"),
@@ -75,11 +84,11 @@ const HISTORIES = {
       120: power("node2", false),
       125: power("node1", true),
     },
-    lost: 60,
+    ...{ lost: 60, defect: "copy-seems-newer" },
   },
   "a guest goes on from its copy when the pool of its living host is lost": {
     steps: { 40: run("node2"), 45: { op: "pool.lose", node: "node1" } },
-    ...{ ends: "node2", lost: 6, settles: 110, defect: "starts-any-data" },
+    ...{ ends: "node2", lost: 6, settles: 110 },
   },
   "the copy stays when its job is deleted after the pool came back empty": {
     guest: { max_data_age: 5 },
@@ -88,21 +97,24 @@ const HISTORIES = {
       60: { op: "job.delete", service, target: "node2" },
       80: { op: "service.consent", service },
     },
-    ...{ ends: "node2", lost: 45 },
+    ...{ ends: "node2", lost: 45, defect: "removes-unchecked" },
   },
   "a full pool is left": {
+    long: true,
     steps: { 40: run("node2"), 45: { op: "pool.fill", node: "node1" } },
     ...{ ends: "node2", lost: 6, settles: 120 },
   },
   "a host that is switched off in order loses nothing": {
     steps: { 60: { op: "node.shutdown", node: "node1" } },
-    ...{ ends: "node2", lost: 0, defect: "no-last-difference", brief: true },
+    ...{ ends: "node2", lost: 0, defect: "no-last-difference" },
   },
   "an interval of 5 s loses seconds": {
+    long: true,
     ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, steps: { 93: power("node1", false) } },
-    ...{ ends: "node2", lost: 6, brief: true },
+    ...{ ends: "node2", lost: 6 },
   },
   "the copy of an idle guest stays current": {
+    long: true,
     ...{
       jobs: { node2: { interval: 5 } },
       guest: { max_data_age: 20, writes_every: 1000 },
@@ -112,7 +124,7 @@ const HISTORIES = {
   },
 };
 
-function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, policy = {}, settles = 60 }, defect?) {
+function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, policy = {}, settles = 35 }, defect?) {
   const times = Object.keys(steps).map(Number);
   const node = { power: true, network: true };
   return simulate(
@@ -131,7 +143,7 @@ function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, polic
 const violations = (events) => events.filter((event) => event.class === "violation");
 
 for (const [name, history] of Object.entries(HISTORIES)) {
-  if (!LONG && !history.brief) continue;
+  if (history.long && !LONG) continue;
   test(name, async () => {
     const events = await play(history);
     assert.deepEqual(violations(events), []);
@@ -142,9 +154,14 @@ for (const [name, history] of Object.entries(HISTORIES)) {
     const { running_on } = events.find((event) => event.class === "final" && event.subject === service);
     assert.equal(running_on, history.ends ?? starts.at(-1).node);
   });
-  if (history.defect === undefined) continue;
+  if (!LONG || history.defect === undefined) continue;
   test(`the planted defect ${history.defect} is found where ${name}`, async () => {
-    const events = await play({ ...history, settles: 160 }, history.defect);
+    const events = await play({ ...history, settles: 110 }, history.defect);
     assert.match(violations(events)[0]?.kind ?? "nothing", /^data\./);
   });
 }
+
+test("each planted defect has a history", () => {
+  const shown = new Set(Object.values(HISTORIES).flatMap(({ defect }) => defect ?? []));
+  assert.deepEqual([...shown].sort(), Object.keys(DATA_DEFECTS).sort());
+});

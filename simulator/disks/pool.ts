@@ -90,8 +90,8 @@ export class Pool {
     return volumes.flatMap((volume) => (volume === undefined ? [] : contentsOf(volume)));
   }
 
-  /** The newest state that all these volumes have. Undefined: a guest with them cannot start here. */
-  startable(ids: readonly VolumeId[]): { readonly content: Content } | undefined {
+  /** The newest state that all these volumes have, with the name of its snapshot if they are copies. Undefined: a guest with them cannot start here. */
+  startable(ids: readonly VolumeId[]): { readonly content: Content; readonly name?: string } | undefined {
     const volumes = ids.flatMap((id) => this.find(id) ?? []);
     const [first] = volumes;
     if (first === undefined || volumes.length < ids.length) return undefined;

@@ -10,7 +10,7 @@ export function randomDiskWorld(random: Random, defect?: string): World {
   const ids = ["vm:101", "vm:102"].slice(0, random.pick([1, 1, 2]));
   const home = random.pick(nodes);
   const priorities = Object.fromEntries(nodes.map((node) => [node, node === home ? 3 : random.int(0, 2)]));
-  const isGrouped = random.chance(0.4);
+  const isGrouped = random.chance(0.5);
   const service = () => ({ ...randomService(random, nodes, home), ...(isGrouped && { group: "g1" }) });
   return {
     cluster: { token_milliseconds: 3000, watchdog_seconds: 10, qdevice: false, transfer_network: random.chance(0.7) },
@@ -58,8 +58,9 @@ function randomHistory(random: Random, nodes: readonly string[], services: reado
   const node = () => (random.chance(0.4) ? home : random.pick(nodes));
   const history: Timed[] = [];
   let at = FIRST_FAULT + random.between(0, 50);
-  for (let i = random.int(3, 9); i > 0; i -= 1) {
-    const ops = random.pick(motifs)({ random, nodes, services, at, node });
+  for (let i = random.int(2, 7); i > 0; i -= 1) {
+    const motif = random.pick(history.length === 0 ? openings(random, nodes, home) : motifs);
+    const ops = motif({ random, nodes, services, at, node });
     history.push(...ops);
     const end = Math.max(at, ...ops.map((each) => each.at));
     at = random.chance(0.5) ? end + random.between(0, 35) : random.between(at, end + 3);
@@ -135,6 +136,32 @@ function whileStopped(...inner: readonly Motif[]): Motif {
     const want = (state: string): Op => ({ op: "service.want", service, state });
     return [{ at, op: want("stopped") }, ...between, { at: end, op: want("started") }];
   };
+}
+
+/** At first it is known where the guests run. So the first faults can hit their host, and set the copies on two others apart. */
+function openings(random: Random, nodes: readonly string[], home: string): Motif[] {
+  const on = (node: string) => (motif: Motif) => (scene: Scene) => motif({ ...scene, node: () => node });
+  const one = random.pick(nodes.filter((node) => node !== home));
+  const [source, first, second] = [on(home), on(one), on(random.pick(nodes.filter((n) => n !== home && n !== one)))];
+  const ends = [powerCycle, powerCycle, isolation, isolation, shutdown].map(source);
+  const away = during(source(deadLink), source(powerCycle));
+  return [
+    (scene) => {
+      const cutOff = source(deadLink)(scene);
+      const stopped = whileStopped(source(powerCycle), followed(source(powerCycle), first(move)));
+      return [...cutOff, ...stopped({ ...scene, at: scene.at + 1 })];
+    },
+    followed(first(run), ...ends, away),
+    followed(first(move), first(powerCycle), followed(source(move), source(powerCycle))),
+    during(first(deadLink), followed(second(run), ...ends), ...ends),
+    during(first(slowLink), followed(first(run), ...ends)),
+    during(first(maintenance), followed(first(run), followed(source(powerCycle), second(powerCycle)))),
+    during(source(poolLost), first(deletesJob)),
+    ({ at, ...scene }) => [
+      { at, op: { op: "pool.mend", node: home, empty: true } },
+      ...first(deletesJob)({ ...scene, at: at + duration(random, 20) }),
+    ],
+  ];
 }
 
 const MOTIFS: readonly Motif[] = [

@@ -7,7 +7,7 @@ import {
   nodeParts,
   type PartsOptions,
 } from "../../agent/node-parts.ts";
-import { NodeReplication, type NodeReplicationOptions } from "../../agent/replication/index.ts";
+import { NodeReplication, type NodeReplicationOptions, type Transport } from "../../agent/replication/index.ts";
 import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
@@ -48,7 +48,9 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   const { disks, agent } = simulated;
   const access = new PoolAccess(disks.pool(node), agent);
   const storage = new MemoryStorage(access);
-  const transport = disks.transfers.of(access);
+  const { target = (given) => given } = simulated.seams;
+  const network = disks.transfers.of(access);
+  const transport: Transport = { ...network, connect: (...peer) => target(network.connect(...peer), node) };
   const { consoles: _, ...parts } = guestParts(
     {
       ...options,

@@ -1,0 +1,49 @@
+import { DISK_INVENTORIES } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Stage } from "../stage.ts";
+import type { Writer } from "./disks.ts";
+import type { Health } from "./health.ts";
+
+/** A copy that only advances is reported once a minute. */
+const REPORTED_WITHIN_MS = 75_000;
+
+/** Compares the DiskInventories with the pools. */
+export class TrueReports {
+  readonly #world: Stage;
+  readonly #health: Health;
+  /** By guest and node. */
+  readonly #seen = new Map<string, { readonly holds: string; readonly reports: string; readonly since: number }>();
+
+  constructor(world: Stage, health: Health) {
+    this.#world = world;
+    this.#health = health;
+  }
+
+  /** A healthy node whose report has had time to follow its disks, and differs from them. */
+  wrong(guest: Writer): { node: string; holds: string; reports: string } | undefined {
+    const { names, time } = this.#world;
+    for (const node of names) {
+      const [key, holds, reports] = [`${guest.name} ${node}`, this.#holds(guest, node), this.#reports(guest, node)];
+      const known = this.#seen.get(key);
+      if (known?.holds !== holds || known.reports !== reports) this.#seen.set(key, { holds, reports, since: time.now });
+      else if (holds !== reports && holds !== "a part" && time.now - known.since > REPORTED_WITHIN_MS)
+        if (this.#health.serves(node, REPORTED_WITHIN_MS)) return { node, holds, reports };
+    }
+    return undefined;
+  }
+
+  #holds({ volumes }: Writer, node: string): string {
+    const pool = this.#world.disks.pool(node);
+    const found = volumes.flatMap((id) => pool.find(id) ?? []);
+    if (found.length === 0) return "";
+    const data = pool.startable(volumes);
+    const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
+    return data === undefined || !isAlike ? "a part" : (data.name ?? "Own");
+  }
+
+  #reports({ volumes }: Writer, node: string): string {
+    const { disks = [] } = this.#world.api.peek(DISK_INVENTORIES, { namespace: NAMESPACE, name: node })?.status ?? {};
+    const own = disks.filter(({ vmid, role }) => vmid === volumes[0]?.vmid && role !== "Branch" && role !== "Missing");
+    return [...new Set(own.map(({ role, snapshotName }) => (role === "Copy" ? snapshotName : role)))].join();
+  }
+}
