@@ -106,7 +106,6 @@ export {
   type Selectable,
 } from "./resolved-rules.ts";
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "./resource.ts";
-export { type KeepRules, retained } from "./retention.ts";
 export { isSelected, type Selector } from "./selector.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./the-cluster.ts";

@@ -34,4 +34,3 @@ export {
   unitState,
 } from "./systemd.ts";
 export { connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
-export { writeDifferences } from "./write-differences.ts";

@@ -221,19 +221,10 @@ class Run {
     const { job, sparesGuest } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
-    const { host, quiesce } = this.#parts;
+    const { quiesce } = this.#parts;
     const inspect = () => this.#inspect();
-    const held = await takeSet({
-      host,
-      owner: job,
-      name,
-      volumes,
-      inspect,
-      quiesce,
-      stamp,
-      sparesGuest,
-      signal: this.#signal,
-    });
+    const signal = this.#signal;
+    const held = await takeSet({ owner: job, name, volumes, inspect, quiesce, stamp, sparesGuest, signal });
     this.#consistency = held.consistency;
     if (held.note !== undefined) this.#log.add(held.note);
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);

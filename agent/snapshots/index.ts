@@ -1,3 +1,2 @@
-/** Consistent sets of a guest's volumes, and what is built on them: GuestSnapshots, restores and clones. */
+/** Consistent sets of a guest's volumes. */
 export { takeSet } from "./consistent-set.ts";
-export { type ConsistentSet, ConsistentSets } from "./sets.ts";

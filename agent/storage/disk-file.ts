@@ -61,9 +61,7 @@ export async function requireFit(
 ): Promise<void> {
   requireSize(disk, sizeBytes);
   if (image === undefined) return;
-  const imageBytes = image.startsWith("/dev/zvol/")
-    ? Number((await host.run("blockdev", ["--getsize64", image], { timeoutMs: TIMEOUT_MS })).stdout)
-    : await fileSize(host, image);
+  const imageBytes = await fileSize(host, image);
   if (imageBytes === undefined) {
     throw new QuorateError(
       "ImageMissing",
