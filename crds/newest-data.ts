@@ -29,6 +29,8 @@ export interface UsableData {
 interface NoData {
   readonly is: "NoCopy" | "NoStorage" | "StorageFailed";
   readonly volume: GuestVolume;
+  /** The storage is only full. What has room already, or does not write, goes on working there. */
+  readonly isFull?: true;
 }
 
 export type NodeData = UsableData | NoData;
@@ -78,8 +80,8 @@ function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: nu
     const { name, storageName } = volume;
     const storage = sources.cluster.spec.storages?.find((each) => each.name === storageName);
     if (storage === undefined || storage.nodeNames?.includes(node) === false) return { is: "NoStorage", volume };
-    if (report?.storages?.some((each) => each.name === storageName && each.state !== "Available") === true)
-      return { is: "StorageFailed", volume };
+    const state = report?.storages?.find((each) => each.name === storageName)?.state ?? "Available";
+    if (state !== "Available") return { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
     if (storage.shared === true || fresh.has(name) || volume.ifMissing === "CreateEmpty") continue;
     const disk = held.find((each) => each.volume === name && each.storageName === storageName);
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";

@@ -183,7 +183,8 @@ export class GuestWatch {
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
     if (volumes.length === 0 || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
-    const isUncounted = running && state === "Stopped" && !this.#intended.has(guest.metadata.name);
+    const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
+    const isUncounted = running && hasBegun && !this.#intended.has(guest.metadata.name);
     const isValid = number > 0 && number >= (runOnDisks?.(guest) ?? 0) && lastNodeName === node && !isUncounted;
     return { run: runOf(isValid ? number : this.#nextRun(guest), startedAt ?? startTime) };
   }

@@ -2,6 +2,7 @@ import {
   bytesOf,
   type ClusterNode,
   CRM_HOLDER,
+  findCondition,
   type Guest,
   type HAResource,
   isLeaving,
@@ -168,12 +169,19 @@ function guestViews(
       ...guestView(resource, guest, guest.status.nodeName, spentResults?.get(name)),
       ...dataOf(resource, guest, jobs.get(name) ?? [], places),
       ...stability(resource, guest, wallMs),
+      ...readiness(guest),
       ...unfitNodes(guest, objects.nodes),
       ...(load === undefined ? {} : { measured: load }),
     };
     views[name] = runsOn === undefined ? view : { ...view, runsOn };
   }
   return views;
+}
+
+function readiness(guest: Guest): Pick<GuestView, "isUnready"> {
+  return guest.status?.state === "Running" && findCondition(guest, "Ready")?.status === "False"
+    ? { isUnready: true }
+    : {};
 }
 
 function stability(resource: HAResource, { status }: Guest, wallMs: number): Pick<GuestView, "isStable"> {

@@ -94,6 +94,11 @@ export class Disks {
     return this.writers.has(name) && this.pool(node).state === "Suspended";
   }
 
+  /** A guest that writes to a full pool is paused. */
+  lacksRoom(name: string, node: string): boolean {
+    return this.writers.has(name) && this.pool(node).state === "Full";
+  }
+
   started(name: string, node: string): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;

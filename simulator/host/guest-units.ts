@@ -18,6 +18,7 @@ const STOP_MS = 1000;
 /** A start that hangs is given up after this. */
 const START_LIMIT_MS = 60_000;
 const PANICKED = { reason: "Panicked", message: "its kernel panicked, as the scenario says" };
+const NO_SPACE = { reason: "NoSpace", message: "its pool is full" };
 
 export interface GuestUnitsParts {
   readonly guests: Guests;
@@ -47,7 +48,8 @@ export class GuestUnits implements GuestDriver {
     return guests.map(({ name }) => {
       const since = all.startedAt(name, node);
       if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
-      return { state: "Running", startedAt: rfc3339(agent.wallMs() - (agent.time.now - since)) };
+      const startedAt = rfc3339(agent.wallMs() - (agent.time.now - since));
+      return { state: "Running", startedAt, ...(this.#parts.disks.lacksRoom(name, node) && { fault: NO_SPACE }) };
     });
   }
 

@@ -32,7 +32,10 @@ export function avoidOutdatedData({ id, record: { node }, view }: Case, world: W
  */
 export function leaveFailedStorage({ id, record, view }: Case, world: World): Change | undefined {
   const { node } = record;
-  if (!view.running || dataOn(id, node, world)?.is !== "StorageFailed") return undefined;
+  const data = dataOn(id, node, world);
+  if (!view.running || data?.is !== "StorageFailed") return undefined;
+  // A guest that still works on a full pool would lose its latest writes for nothing.
+  if (data.isFull && !view.isUnready) return undefined;
   if (place(id, record, "recover", world).node === undefined) return undefined;
   return { events: [haEvent("guest.storage.failed", id, { node })], to: "RequestStop", stopTimeoutSeconds: 0 };
 }

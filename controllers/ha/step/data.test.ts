@@ -10,6 +10,7 @@ const groups = { g: { nodes: { n2: 2, n3: 1 }, restricted: false, failback: true
 const volume = { name: "root", storageName: "tank" };
 const dataAt = (time) => {
   if (time === "Outdated") return { is: "Older", rank: 1, time: 1, chosen: {}, isOutdated: true };
+  if (time === "Full") return { is: "StorageFailed", volume, isFull: true };
   if (time === 0) return { is: "NoCopy", volume };
   if (time === Infinity) return { is: "Newest", rank: time, time, chosen: { newest: true } };
   return typeof time === "string"
@@ -114,6 +115,12 @@ describe("a guest whose node is online", () => {
   it("is not started on disks that only a restored status takes for the newest", () => {
     const given = { nodes: { n1: node({ guests: new Set() }) }, record: { state: "RequestStart" } };
     assert.equal(after({ dataTimes: { n1: "Outdated", n2: Infinity }, running: false }, given).state, "Recovery");
+  });
+
+  it("leaves a full storage only if it does not work there", () => {
+    const dataTimes = { n1: "Full", n2: hour };
+    assert.equal(after({ dataTimes }, online).state, "Started");
+    assert.equal(after({ dataTimes, isUnready: true }, online).state, "RequestStop");
   });
 
   it("leaves a failed storage only if another node can go on with it", () => {

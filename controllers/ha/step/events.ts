@@ -264,7 +264,7 @@ const NEXT: Readonly<Record<NextAfterFailure, string>> = {
 /** Explains states that no user asked for, and what comes next. */
 const MEANINGS: Readonly<Partial<Record<DecidedState, string>>> = {
   Fence: "its node is lost; it starts elsewhere as soon as that node is proven off",
-  Recovery: "its node is fenced; it gets another node now",
+  Recovery: "its node is fenced, or lacks its data; it gets another node now",
   Freeze: "it is left as it is until its agent is back, or HA is armed again",
   Error: "it is given up and left alone; the condition Error says what to do",
 };

@@ -236,6 +236,8 @@ export interface GuestView {
   readonly runsOn?: readonly string[];
   /** Runs on its node, as the agent there last reported. */
   readonly running: boolean;
+  /** It runs, but has a fault or fails its probe. */
+  readonly isUnready?: true;
   /** It has run for so long that earlier crashes do not count. Only told of a guest that has crashed. */
   readonly isStable?: boolean;
   /** Nodes that lack something it needs to start, such as firmware or a bridge. Absent: none. */
