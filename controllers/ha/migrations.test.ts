@@ -1,7 +1,7 @@
 /** Migrations from their creation to their end, with the shipped CRM on an API server in memory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CLUSTERS, findCondition, GUESTS, HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
+import { CLUSTERS, findCondition, GUESTS, GUESTS_ANNOTATION, HA_RESOURCES, MIGRATIONS } from "../../crds/index.ts";
 import { CrmWorld, memoryServer } from "./testing/index.ts";
 
 /** Three nodes, and web on n1, where it runs. */
@@ -63,6 +63,21 @@ describe("migrations of one guest", () => {
     assert.equal(await said(world, "a"), 'Succeeded True Arrived: "web" runs on n3');
     const { status } = await world.get(MIGRATIONS, "a");
     assert.deepEqual([status?.sourceNodeName, status?.mode], ["n2", "Relocate"]);
+  });
+
+  it("have the source fenced that dies after its answer, while its Lease still names the guest", async () => {
+    const world = await cluster();
+    world.annotations.set("n1", { [GUESTS_ANNOTATION]: '{"web":""}' });
+    world.obeys = false;
+    await migrate(world, "m", "n2");
+    await world.pass(3);
+    await answer(world, "Ok");
+    world.reports.delete("n1");
+    await world.pass(8);
+    assert.equal(await place(world), "Relocate n1", "n2 would refuse the start until n1 is fenced");
+    world.membership(["n2", "n3"]);
+    await world.pass(30);
+    assert.match(await place(world), /^Started n[23]$/);
   });
 
   it("have each their own end: a wrong one does not fail its neighbour", async () => {

@@ -105,7 +105,8 @@ function nodeView(name: string, input: ViewInput): NodeView {
   const holder = lease === undefined ? "" : leaseHolder(lease);
   const mode = lease?.metadata.annotations?.[MODE_ANNOTATION] ?? "Idle";
   const sight = input.sights.get(name);
-  const guests = sight?.spokeAt === undefined ? undefined : guestsIn(lease);
+  const listed = guestsIn(lease);
+  const guests = sight?.spokeAt === undefined ? undefined : listed;
   return {
     member: sight?.member ?? false,
     agentAlive: sight?.agentAlive ?? false,
@@ -116,6 +117,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     fence: sight?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
     ...(sight?.spokeAt === undefined ? {} : { spokeAt: sight.spokeAt }),
     ...(guests === undefined ? {} : { guests }),
+    ...(guests === undefined && listed !== undefined && holder !== "" && { lastGuests: listed }),
     hardwareFencing: sight?.maySwitchOff === true,
     ...(sight?.guestsWait === true ? { guestsWait: true } : {}),
     ...(sight?.fenceTime === undefined ? {} : { fenceTime: sight.fenceTime }),

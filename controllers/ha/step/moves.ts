@@ -64,6 +64,8 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
 export function waitUntilItLeft({ id, record, view }: Case, world: World): Change | undefined {
   const { target } = record;
   if (target === undefined) return WAIT;
+  // Only a fence clears the Lease of a silent agent, and a node without guests is never fenced.
+  if (named(world.view.nodes, record.node)?.lastGuests?.has(id) === true) return WAIT;
   const arrives = view.requested === "Started" && answerOf(record, view.result)?.outcome === "Ok";
   if (!arrives || !world.policy.heedsWhatRuns) return undefined;
   const elsewhere = (view.runsOn ?? []).filter((node) => node !== target);

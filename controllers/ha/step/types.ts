@@ -200,6 +200,8 @@ export interface NodeView {
   readonly fence: FenceVerdict;
   /** Guests that have a process on the node, as its agent says in its Lease. Absent: the agent does not say, or is silent. */
   readonly guests?: ReadonlySet<string>;
+  /** Of a silent agent that still holds its Lease: the guests in its last renewal. No other node starts them. */
+  readonly lastGuests?: ReadonlySet<string>;
   /** When the last renewal by its agent was seen. The agent need not hold the Lease. Absent: none since this CRM began to look. */
   readonly spokeAt?: Milliseconds;
   /** Its fence devices may be used now: it is no member, and its agent is silent. */
