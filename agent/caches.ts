@@ -147,6 +147,12 @@ export class NodeCaches {
     return this.#resources.get(`${this.#namespace}/${name}`);
   }
 
+  /** The CRM's record of a guest, with or without HA. */
+  record(name: string): HAResource["status"] {
+    const resource = this.resource(name);
+    return resource === undefined ? this.guest(name)?.status?.lifecycle : resource.status;
+  }
+
   resources(): readonly HAResource[] {
     return this.#resources.list(this.#namespace);
   }

@@ -129,7 +129,7 @@ export class NodeAgent {
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.look(signal)),
       every(TICK_MS, "inventory", () => this.#parts.inventory.look()),
       every(TICK_MS, "lineage", async () => {
-        const isStopped = (name: string) => caches.resource(name)?.status?.state === "Stopped";
+        const isStopped = (name: string) => caches.record(name)?.state === "Stopped";
         if (caches.continues() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
       }),
       every(TRANSFER_MS, "transfer", () => replication.serve()),

@@ -40,6 +40,17 @@ export {
   type WantedKey,
 } from "./keys.ts";
 export { isLeaving, nobodyStays } from "./leaving-nodes.ts";
+export {
+  type AnyResource,
+  implicitResource,
+  isOnDemand,
+  parseRequest,
+  REQUEST_ANNOTATION,
+  type RunRequest,
+  resourcesOf,
+  type WithoutHa,
+  withoutHa,
+} from "./lifecycle.ts";
 export { lackingHardware, whyNotStartable } from "./machine-fit.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
 export {

@@ -1988,9 +1988,9 @@ export type FenceDeviceOutcome = "Works" | "Failed" | "Mistaken";
 export const FenceDeviceOutcome = ["Works", "Failed", "Mistaken"] as const;
 
 /**
- * A virtual machine or a service that runs on one of the hosts. It is started when it is under HA: by an HAResource of
- * the same name, or an HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to
- * other hosts. Notes are the annotation quorate.dev/notes.
+ * A virtual machine or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless it is under
+ * HA: by an HAResource of the same name, or an HAPolicy that selects its labels. ReplicationJobs or a
+ * ReplicationPolicy copy its disks to other hosts. Notes are the annotation quorate.dev/notes.
  */
 export interface Guest {
   apiVersion: "quorate.dev/v1alpha1";
@@ -2021,8 +2021,14 @@ export interface GuestSpec {
    */
   initialNodeName?: string;
   /**
+   * Whether a guest without an HAResource runs. Always: it is kept running on its node. Halted: it is kept stopped.
+   * Manual: it is started and stopped on demand, by kubectl quorate start and stop. With any of these, maintenance moves
+   * it while it runs. Default: none, which is Manual, except that maintenance leaves it where it is.
+   */
+  runStrategy?: RunStrategy;
+  /**
    * Start the guest once after each boot of its node, when that is quorate. Default false. Without effect on a guest
-   * that has an HAResource: that says whether it runs.
+   * that has an HAResource, or the runStrategy Always or Halted.
    */
   onBoot: boolean;
   /**
@@ -2061,6 +2067,14 @@ export interface GuestSpec {
    */
   service?: GuestService;
 }
+
+/**
+ * Whether a guest without an HAResource runs. Always: it is kept running on its node. Halted: it is kept stopped.
+ * Manual: it is started and stopped on demand, by kubectl quorate start and stop. With any of these, maintenance moves
+ * it while it runs. Default: none, which is Manual, except that maintenance leaves it where it is.
+ */
+export type RunStrategy = "Always" | "Halted" | "Manual";
+export const RunStrategy = ["Always", "Halted", "Manual"] as const;
 
 /**
  * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
@@ -2462,8 +2476,17 @@ export interface GuestStatus {
    */
   nodeName?: string;
   /**
-   * The forced Migration that gave this guest, which is not under HA, to its node. The agent there starts it once.
-   * Written by the controllers, and removed when that Migration ends.
+   * What the controllers do with a guest that has no HAResource. Absent while it has one, and before anything was asked
+   * of it.
+   */
+  lifecycle?: GuestLifecycle;
+  /**
+   * The result of the command in status.lifecycle. Written by the agent.
+   */
+  commandResult?: HAResult;
+  /**
+   * The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written by the
+   * controllers, and removed when that Migration ends.
    */
   migrationUid?: string;
   /**
@@ -2532,6 +2555,194 @@ export interface GuestStatus {
    */
   conditions?: Condition[];
 }
+
+/**
+ * What the controllers do with a guest that has no HAResource. Absent while it has one, and before anything was asked
+ * of it.
+ */
+export interface GuestLifecycle {
+  /**
+   * As status.state of an HAResource.
+   */
+  state: HAState;
+  /**
+   * Whether the guest is to run after the current command, such as a move.
+   */
+  requestedState?: "Started" | "Stopped";
+  /**
+   * The node that the command is for.
+   */
+  nodeName: string;
+  /**
+   * The node it is moving to.
+   */
+  targetNodeName?: string;
+  /**
+   * The node it left because of maintenance and goes back to when that ends.
+   */
+  homeNodeName?: string;
+  /**
+   * Since when it has this state.
+   */
+  lastTransitionTime?: string;
+  /**
+   * The last value of the Guest's annotation quorate.dev/request that was accepted.
+   */
+  requestId?: string;
+  /**
+   * The command for the agent of its node. It is carried out once.
+   */
+  command: HACommand;
+}
+
+/**
+ * As status.state of an HAResource.
+ */
+export type HAState =
+  | "Queued"
+  | "RequestStart"
+  | "RequestStartBalance"
+  | "Starting"
+  | "Started"
+  | "RequestStop"
+  | "Stopping"
+  | "Stopped"
+  | "Fence"
+  | "Recovery"
+  | "Freeze"
+  | "Migrate"
+  | "Relocate"
+  | "Error"
+  | "Ignored"
+  | "Disabled";
+export const HAState = [
+  "Queued",
+  "RequestStart",
+  "RequestStartBalance",
+  "Starting",
+  "Started",
+  "RequestStop",
+  "Stopping",
+  "Stopped",
+  "Fence",
+  "Recovery",
+  "Freeze",
+  "Migrate",
+  "Relocate",
+  "Error",
+  "Ignored",
+  "Disabled",
+] as const;
+
+/**
+ * The command for the agent of its node. It is carried out once.
+ */
+export interface HACommand {
+  /**
+   * Identity of the command; the result echoes it.
+   */
+  uid: string;
+  /**
+   * What to do. None and Freeze: leave it. Error: leave it, it was given up.
+   */
+  action: HAAction;
+  /**
+   * Where to move it.
+   */
+  targetNodeName?: string;
+  /**
+   * Seconds to stop it in; 0 switches it off at once.
+   */
+  timeoutSeconds?: number;
+  /**
+   * The metadata.uid of the Migration that it carries out. Absent: HA decided it itself.
+   */
+  migrationUid?: string;
+  /**
+   * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+   */
+  data?: ChosenData;
+}
+
+/**
+ * What to do. None and Freeze: leave it. Error: leave it, it was given up.
+ */
+export type HAAction = "None" | "Start" | "Stop" | "Migrate" | "Relocate" | "Freeze" | "Error";
+export const HAAction = ["None", "Start", "Stop", "Migrate", "Relocate", "Freeze", "Error"] as const;
+
+/**
+ * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+ */
+export interface ChosenData {
+  /**
+   * Nothing that the guest wrote may be missing.
+   */
+  newest?: boolean;
+  /**
+   * The run of the chosen copy, as the DiskInventory reports it.
+   */
+  run?: number;
+  /**
+   * Its position in that run.
+   */
+  sequence?: number;
+  /**
+   * It has everything that this run wrote.
+   */
+  final?: boolean;
+  /**
+   * It has everything that the guest wrote until this time.
+   */
+  dataTime?: string;
+}
+
+/**
+ * The result of the command in status.lifecycle. Written by the agent.
+ */
+export interface HAResult {
+  /**
+   * The command it answers.
+   */
+  uid: string;
+  /**
+   * The node whose agent answers. Only the answer of the node that got the command counts.
+   */
+  nodeName?: string;
+  /**
+   * The watchdog of that node was armed when its agent answered. Only then is the guest guarded.
+   */
+  armed?: boolean;
+  /**
+   * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
+   * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
+   * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
+   */
+  outcome: HAOutcome;
+  /**
+   * The last lines of what failed.
+   */
+  message?: string;
+  /**
+   * Exit status of the command that failed.
+   */
+  exitCode?: number;
+  /**
+   * Starts that failed on this node since the last success.
+   */
+  restarts?: number;
+  /**
+   * When it was done.
+   */
+  completionTime?: string;
+}
+
+/**
+ * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
+ * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
+ * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
+ */
+export type HAOutcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
+export const HAOutcome = ["Ok", "Failed", "WrongNode", "TryAgain", "Locked", "AlreadyRunning", "WrongData"] as const;
 
 /**
  * What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and
@@ -2872,6 +3083,10 @@ export interface HAResourceStatus {
    */
   message?: string;
   /**
+   * The last value of the Guest's annotation quorate.dev/request that was accepted.
+   */
+  requestId?: string;
+  /**
    * The command for the agent of its node. It is carried out once.
    */
   command?: HACommand;
@@ -2894,159 +3109,6 @@ export interface HAResourceStatus {
    */
   conditions?: Condition[];
 }
-
-/**
- * Queued: not looked at yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being
- * chosen. Starting, Stopping: under way. Started, Stopped: done and kept so. RequestStop: to be stopped. Fence: its
- * node is lost, and HA waits for the proof that it is off. Recovery: a new node is being chosen. Freeze: left as it
- * is. Migrate: moving while it runs. Relocate: stopped, moved, started. Error: given up; see message. Ignored: not
- * under HA. Disabled: stopped and left.
- */
-export type HAState =
-  | "Queued"
-  | "RequestStart"
-  | "RequestStartBalance"
-  | "Starting"
-  | "Started"
-  | "RequestStop"
-  | "Stopping"
-  | "Stopped"
-  | "Fence"
-  | "Recovery"
-  | "Freeze"
-  | "Migrate"
-  | "Relocate"
-  | "Error"
-  | "Ignored"
-  | "Disabled";
-export const HAState = [
-  "Queued",
-  "RequestStart",
-  "RequestStartBalance",
-  "Starting",
-  "Started",
-  "RequestStop",
-  "Stopping",
-  "Stopped",
-  "Fence",
-  "Recovery",
-  "Freeze",
-  "Migrate",
-  "Relocate",
-  "Error",
-  "Ignored",
-  "Disabled",
-] as const;
-
-/**
- * The command for the agent of its node. It is carried out once.
- */
-export interface HACommand {
-  /**
-   * Identity of the command; the result echoes it.
-   */
-  uid: string;
-  /**
-   * What to do. None and Freeze: leave it. Error: leave it, it was given up.
-   */
-  action: HAAction;
-  /**
-   * Where to move it.
-   */
-  targetNodeName?: string;
-  /**
-   * Seconds to stop it in; 0 switches it off at once.
-   */
-  timeoutSeconds?: number;
-  /**
-   * The metadata.uid of the Migration that it carries out. Absent: HA decided it itself.
-   */
-  migrationUid?: string;
-  /**
-   * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
-   */
-  data?: ChosenData;
-}
-
-/**
- * What to do. None and Freeze: leave it. Error: leave it, it was given up.
- */
-export type HAAction = "None" | "Start" | "Stop" | "Migrate" | "Relocate" | "Freeze" | "Error";
-export const HAAction = ["None", "Start", "Stop", "Migrate", "Relocate", "Freeze", "Error"] as const;
-
-/**
- * The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
- */
-export interface ChosenData {
-  /**
-   * Nothing that the guest wrote may be missing.
-   */
-  newest?: boolean;
-  /**
-   * The run of the chosen copy, as the DiskInventory reports it.
-   */
-  run?: number;
-  /**
-   * Its position in that run.
-   */
-  sequence?: number;
-  /**
-   * It has everything that this run wrote.
-   */
-  final?: boolean;
-  /**
-   * It has everything that the guest wrote until this time.
-   */
-  dataTime?: string;
-}
-
-/**
- * The result of the last command. Written by the agent.
- */
-export interface HAResult {
-  /**
-   * The command it answers.
-   */
-  uid: string;
-  /**
-   * The node whose agent answers. Only the answer of the node that got the command counts.
-   */
-  nodeName?: string;
-  /**
-   * The watchdog of that node was armed when its agent answered. Only then is the guest guarded.
-   */
-  armed?: boolean;
-  /**
-   * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
-   * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
-   * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
-   */
-  outcome: HAOutcome;
-  /**
-   * The last lines of what failed.
-   */
-  message?: string;
-  /**
-   * Exit status of the command that failed.
-   */
-  exitCode?: number;
-  /**
-   * Starts that failed on this node since the last success.
-   */
-  restarts?: number;
-  /**
-   * When it was done.
-   */
-  completionTime?: string;
-}
-
-/**
- * Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now.
- * Locked: something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one,
- * so it stays here. WrongData: this node lacks the chosen data, so the guest is placed again.
- */
-export type HAOutcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | "AlreadyRunning" | "WrongData";
-export const HAOutcome = ["Ok", "Failed", "WrongNode", "TryAgain", "Locked", "AlreadyRunning", "WrongData"] as const;
 
 /**
  * Failed starts so far. Cleared by a success.

@@ -2,6 +2,7 @@
  * The table of writers: which controller or agent writes which fields of which kind, under which field manager. Each field has one writer.
  * Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in docs/reference/writers.md is made of this one.
  */
+import { REQUEST_ANNOTATION } from "./lifecycle.ts";
 import {
   HOST_OFF_ANNOTATION,
   POLICY_LABEL,
@@ -29,6 +30,8 @@ export const MANAGERS = {
   haStore: "quorate-ha-store",
   /** The condition VmidUnique of Guests. Also what is known of them while no agent speaks: the rest of their status is the agents'. */
   haGuests: "quorate-ha-guests",
+  /** The record of a guest without an HAResource. */
+  haLifecycle: "quorate-ha-lifecycle",
   /** The reasons why a fence is not proven. They are written beside the rounds, and must not restore an old state of the node. */
   haProof: "quorate-ha-proof",
   /** What fence devices are asked for. It is written when devices answer, and must not restore an old state of the node either. */
@@ -139,6 +142,13 @@ export const WRITERS: readonly Writer[] = [
   { kind: "Guest", ...CRM, owns: status("migrationUid"), sets: status("nodeName", "lock") },
   {
     kind: "Guest",
+    manager: MANAGERS.haLifecycle,
+    who: "CRM",
+    owns: status("lifecycle"),
+    sets: [annotation(REQUEST_ANNOTATION)],
+  },
+  {
+    kind: "Guest",
     ...MEMBERSHIP,
     owns: status("adoptedFrom"),
     sets: [...status("nodeName", "vmid"), annotation(PROVISIONED_ANNOTATION)],
@@ -173,7 +183,7 @@ export const WRITERS: readonly Writer[] = [
         "message",
         "command",
       ),
-      ...status("attempts", "lastFailover"),
+      ...status("attempts", "lastFailover", "requestId"),
       ...conditions("Ready", "Error", "Fresh"),
     ],
   },

@@ -23,6 +23,7 @@ const REASONS = {
     "ExistingSnapshots",
     "ExistingCluster",
     "GuestInError",
+    "GuestNotRunning",
     "GuestNotReady",
     "HostOff",
     "HostSpeaks",

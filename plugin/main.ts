@@ -1,5 +1,5 @@
 import { Command, CommanderError } from "commander";
-import { CLUSTER_NODES, type DisarmMode, GUESTS, HA_RESOURCES } from "../crds/index.ts";
+import { CLUSTER_NODES, type DisarmMode, GUESTS } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
 import { confirmOff } from "./confirm-off.ts";
@@ -18,8 +18,9 @@ import { addRecoveryPoints } from "./recovery-point-commands.ts";
 import { addReplication } from "./replication-commands.ts";
 import { rotateKey } from "./rotate-key.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
-import { setDisarm, setMaintenance, setState, waitForArmed } from "./settings.ts";
+import { setDisarm, setMaintenance, waitForArmed } from "./settings.ts";
 import { addSimulating } from "./simulate.ts";
+import { addStarting } from "./start-stop.ts";
 import { addUpgrade } from "./upgrade.ts";
 import { addViews } from "./view-commands.ts";
 
@@ -75,26 +76,6 @@ function program(): Command {
   return top;
 }
 
-function addStarting(top: Command): void {
-  const requests = [
-    ["start", "Started", "start guests under HA, and keep them running"],
-    ["stop", "Stopped", "stop guests under HA, and keep them stopped"],
-  ] as const;
-  for (const [name, state, description] of requests) {
-    const command = top
-      .command(name)
-      .description(description)
-      .argument("[guests...]", "names of the guests", objectNames);
-    addSelection(command, "HAResources").action(
-      withConnection(async ({ client, namespace }, names: readonly string[], flags: SelectionFlags) => {
-        const guests = await selectedNames(client, HA_RESOURCES, namespace, names, flags);
-        const setOne = async (guest: string) => print(`${await setState(client, namespace, guest, state)}\n`);
-        await forEachOf(guests, setOne, tellProblem);
-      }),
-    );
-  }
-}
-
 function addMoving(top: Command): void {
   const migration = top
     .command("migrate")
@@ -123,7 +104,7 @@ function addMoving(top: Command): void {
     );
   const maintenance = top
     .command("maintenance")
-    .description("move the guests under HA away from nodes, or end that")
+    .description("move the running guests away from nodes, or end that")
     .usage("[options] <node>... <on|off>")
     .argument("<words...>", "names of the ClusterNodes, and last on or off: begin or end", objectNames)
     .hook("preAction", (_, { args }) => void wishOf(args));

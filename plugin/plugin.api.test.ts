@@ -216,9 +216,9 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
 
   it("acts on several objects, says so of each, and fails when one failed", async () => {
     assert.equal(await ok("stop", "--all"), "web1: is to be stopped; see kubectl quorate why web1 -n lab");
-    const { stdout, stderr, exitCode } = await run(["stop", "db1", "web1", "-n", NAMESPACE]);
+    const { stdout, stderr, exitCode } = await run(["stop", "db9", "web1", "-n", NAMESPACE]);
     assert.equal(stdout, "web1: is to be stopped already");
-    assert.match(stderr, /^error: .* has no HAResource "db1".*\nerror: 1 of 2 failed: db1$/s);
+    assert.match(stderr, /^error: .* has no Guest "db9".*\nerror: 1 of 2 failed: db9$/s);
     assert.equal(exitCode, 1);
     assert.equal(await field("haresource/web1", ".spec.state"), "Stopped");
     assert.match(await ok("start", "web1"), /^web1: is to be started; /);
@@ -227,6 +227,17 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
       await ok("maintenance", "n2", "n3", "off"),
       "n2: maintenance is off already\nn3: maintenance is off already",
     );
+  });
+
+  it("starts, stops and restarts a guest without HA", async () => {
+    const request = () => field("guest/db1", ".metadata.annotations.quorate\\.dev/request");
+    await ok("stop", "db1");
+    assert.match(await request(), /^Stop\//);
+    assert.match(await ok("start", "db1"), /spec.runStrategy is Manual/);
+    assert.match(await request(), /^Start\//);
+    await ok("restart", "db1", "web1");
+    assert.match(await request(), /^Restart\//);
+    assert.match(await ok("why", "db1"), /it runs on demand/);
   });
 
   it("prints data for programs", async () => {

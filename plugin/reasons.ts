@@ -1,4 +1,11 @@
-import { findCondition, type Guest, guestsOfRule, type HAResource, isLeaving } from "../crds/index.ts";
+import {
+  findCondition,
+  type Guest,
+  guestsOfRule,
+  type HAResource,
+  implicitResource,
+  isLeaving,
+} from "../crds/index.ts";
 import { duration } from "./age.ts";
 import { outOfDate } from "./attention.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -12,6 +19,39 @@ export function reasonsOf(view: ClusterView, resource: HAResource, guest: Guest 
   const one = { view, resource, guest };
   const found = CHECKS.flatMap((check) => check(one));
   return [outOfDate(view) ?? [], found.length > 0 ? found : withoutObstacle(resource), dataNowhereElse(one)].flat();
+}
+
+const STRATEGIES = {
+  Always: "spec.runStrategy is Always: it is kept running",
+  Halted: "spec.runStrategy is Halted: it is kept stopped",
+  Manual: "spec.runStrategy is Manual: it runs on demand",
+  Unset: "it has no spec.runStrategy: it runs on demand, and maintenance does not move it",
+};
+
+/** The same for a guest without an HAResource. */
+export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): string[] {
+  if (guest === undefined) return [];
+  const { name } = guest.metadata;
+  const { nodeName, state = "not reported", lifecycle, commandResult: result } = guest.status ?? {};
+  const one = { view, resource: implicitResource(guest), guest };
+  const ready = findCondition(guest, "Ready");
+  const { action = "None", uid, targetNodeName } = lifecycle?.command ?? {};
+  const isPending = action !== "None" && lifecycle?.state !== "Stopped" && result?.uid !== uid;
+  const command = `${action}${targetNodeName === undefined ? "" : ` to ${targetNodeName}`}`;
+  const force = `kubectl quorate migrate ${name} <node> --accept-data-age <duration> -n ${view.namespace}`;
+  return [
+    `${name} is not under HA: it is bound to ${nodeName ?? "no node"}, and waits for that node if it is lost`,
+    outOfDate(view) ?? [],
+    STRATEGIES[guest.spec.runStrategy ?? "Unset"],
+    `it is ${state}${ready?.status === "True" || ready === undefined ? "" : `: ${ready.message}`}`,
+    isPending ? `the agent of ${lifecycle?.nodeName} has not completed the command ${command} yet` : [],
+    result?.outcome === "Ok" || result?.message === undefined ? [] : `the last command failed: ${result.message}`,
+    lifecycle?.state === "Recovery"
+      ? `no node that may take it has its newest data; to go on from a copy: ${force}`
+      : [],
+    lifecycle?.homeNodeName === undefined ? [] : `it returns to ${lifecycle.homeNodeName} after the maintenance`,
+    notQuorate(one),
+  ].flat();
 }
 
 function withoutObstacle(resource: HAResource): string {

@@ -105,6 +105,10 @@ export interface GuestReport {
   readonly ha:
     | { readonly requestedState: string; readonly state: string; readonly lastTransitionTime: string | undefined }
     | undefined;
+  /** Whether it runs while it is not under HA. */
+  readonly runStrategy: string | undefined;
+  /** Why it is not Ready. Missing: it is. */
+  readonly reason: string | undefined;
   readonly message: string | undefined;
 }
 
@@ -282,6 +286,10 @@ function guestReports({ guests, resources }: ClusterView): GuestReport[] {
 
 function guestReport(name: string, guest: Guest | undefined, resource: HAResource | undefined): GuestReport {
   const { nodeName, targetNodeName, state = "Queued", lastTransitionTime, message } = resource?.status ?? {};
+  const target = resource === undefined ? guest?.status?.lifecycle?.targetNodeName : targetNodeName;
+  const ready = findCondition(guest, "Ready");
+  // A reason that only repeats the state names no cause.
+  const unready = ready?.status === "True" || ready?.reason === guest?.status?.state ? undefined : ready;
   const owner = guest?.status?.nodeName ?? nodeName;
   return {
     name,
@@ -291,9 +299,11 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
     state: guest?.status?.state,
     unconfirmedSince: unconfirmedSinceOf(guest),
     nodeName: owner,
-    targetNodeName: targetNodeName === owner ? undefined : targetNodeName,
+    targetNodeName: target === owner ? undefined : target,
     ha: resource && { requestedState: resource.spec.state, state, lastTransitionTime },
-    message: message ?? guest?.status?.message,
+    runStrategy: guest?.spec.runStrategy,
+    reason: unready?.reason,
+    message: message ?? guest?.status?.message ?? unready?.message,
   };
 }
 

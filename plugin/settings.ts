@@ -1,4 +1,12 @@
-import { CLUSTER_NODES, CLUSTERS, type Cluster, type DisarmMode, findCondition, HA_RESOURCES } from "../crds/index.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTERS,
+  type Cluster,
+  type DisarmMode,
+  findCondition,
+  GUESTS,
+  HA_RESOURCES,
+} from "../crds/index.ts";
 import { type KubeApi, NotFoundError } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -23,34 +31,21 @@ export async function setMaintenance(client: Api, namespace: string, node: strin
     throw error;
   }
   if (!on) return `${node}: maintenance ends; the guests that left come back, unless their failback is Never`;
-  const { items } = await client.list(HA_RESOURCES, { namespace });
+  const [{ items }, all] = await Promise.all([
+    client.list(HA_RESOURCES, { namespace }),
+    client.list(GUESTS, { namespace }),
+  ]);
   const leaving = items.filter(({ spec, status }) => status?.nodeName === node && spec.state === "Started").length;
   const guests = leaving === 1 ? "1 guest under HA leaves" : `${leaving} guests under HA leave`;
-  return `${node}: maintenance begins; ${guests}. It is free when its state is Maintenance and no guest is on it: kubectl quorate status -n ${namespace}`;
-}
-
-/**
- * Asks HA to start or stop a guest, and to keep it so.
- * @returns what happens now, in words
- * @throws QuorateError HAResourceNotFound; GuestInError: it was given up, and the message says how it leaves that state
- */
-export async function setState(
-  client: Api,
-  namespace: string,
-  guest: string,
-  state: "Started" | "Stopped",
-): Promise<string> {
-  const key = { namespace, name: guest };
-  const before = await client.get(HA_RESOURCES, key);
-  if (before === undefined) throw notFound("HAResource", "haresources", guest, namespace);
-  if (before.status?.state === "Error") {
-    const why = findCondition(before, "Error")?.message ?? before.status.message ?? "no reason was given";
-    throw new QuorateError("GuestInError", `${guest} was given up, and HA leaves it alone: ${why}`);
-  }
-  const word = state === "Started" ? "started" : "stopped";
-  if (before.spec.state === state) return `${guest}: is to be ${word} already`;
-  await client.mergePatch(HA_RESOURCES, key, { spec: { state } }, { fieldManager: FIELD_MANAGER });
-  return `${guest}: is to be ${word}; see kubectl quorate why ${guest} -n ${namespace}`;
+  const others = all.items.filter(({ metadata: { name }, status }) => {
+    return status?.nodeName === node && status.state === "Running" && !items.some((one) => one.metadata.name === name);
+  });
+  const names = (stay: boolean) =>
+    others.flatMap(({ metadata, spec }) => ((spec.runStrategy === undefined) === stay ? metadata.name : [])).join(", ");
+  const leave = names(false) && `, and without HA: ${names(false)}`;
+  const stay =
+    names(true) && ` Without HA and without spec.runStrategy, these stay until you migrate them: ${names(true)}.`;
+  return `${node}: maintenance begins; ${guests}${leave}.${stay} It is free when its state is Maintenance and no guest is on it: kubectl quorate status -n ${namespace}`;
 }
 
 /** Disarms HA, or with undefined arms it again. @returns the cluster as it was and what happens now */

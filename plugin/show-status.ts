@@ -112,10 +112,10 @@ function guestTable(guests: readonly GuestReport[], nowMs: number, { colours, wi
     guest.kind ?? "",
     guest.exists ? guestState(guest, nowMs, colours) : { text: "no Guest", paint: colours.bad },
     placeOf(guest),
-    guest.ha?.requestedState ?? "",
+    guest.ha?.requestedState ?? guest.runStrategy ?? "",
     guest.ha === undefined ? { text: "not under HA", paint: colours.dim } : state(guest.ha.state),
     ageOf(guest.ha?.lastTransitionTime, nowMs) ?? "",
-    guest.message ?? "",
+    [guest.reason, guest.message].filter((part) => part).join(": "),
   ]);
   return table(headings, rows, { heading: colours.dim, width });
 }

@@ -38,7 +38,7 @@ export function addViews(top: Command): void {
   top
     .command("why")
     .description("explain the node and the state of a guest")
-    .argument("<guest>", "name of the guest, which is that of its HAResource", objectName)
+    .argument("<guest>", "name of the guest", objectName)
     .addOption(formatOption())
     .action(withConnection(explain));
   top

@@ -10,7 +10,7 @@ import {
 import type { Event } from "../kube/index.ts";
 import { type ClusterView, timeOfEvent } from "./cluster-view.ts";
 import { isInForce, type NodeVerdict, nodeVerdicts, whereDataIs } from "./node-verdicts.ts";
-import { reasonsOf } from "./reasons.ts";
+import { reasonsOf, reasonsWithoutHa } from "./reasons.ts";
 import { unconfirmedSinceOf } from "./reports.ts";
 
 /** Why a guest is where it is, as data: `kubectl quorate why`. What reports.ts says of its fields holds here, too. */
@@ -88,15 +88,10 @@ export function whyReport(view: ClusterView, name: string, warnings: readonly Ev
   return {
     name,
     namespace: view.namespace,
-    reasons: resource === undefined ? [notUnderHA(name, guest)] : reasonsOf(view, resource, guest),
+    reasons: resource === undefined ? reasonsWithoutHa(view, guest) : reasonsOf(view, resource, guest),
     guest: guest && guestFacts(view, guest),
     ha: resource && haFacts(view, resource, guest, warnings),
   };
-}
-
-function notUnderHA(name: string, guest: Guest | undefined): string {
-  const where = guest?.status?.nodeName ?? "no node";
-  return `${name} is not under HA: it is bound to ${where} and stays there; apply an HAResource of this name to change that`;
 }
 
 function guestFacts(view: ClusterView, guest: Guest): GuestFacts {

@@ -1,5 +1,5 @@
 /** Operations of administrators in a scenario. Each is a write to the API server, which may refuse it. */
-import { CLUSTER_NODES, CLUSTERS, GUESTS, HA_RESOURCES, MIGRATIONS } from "../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, GUESTS, HA_RESOURCES, MIGRATIONS, REQUEST_ANNOTATION } from "../crds/index.ts";
 import type { KubeObject, ResourceType, Written } from "../kube/index.ts";
 import { classify } from "../lib/errors.ts";
 import { CLUSTER, declaredService, NAMESPACE, STATES } from "./cluster-objects.ts";
@@ -50,6 +50,12 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     if (op.running === true) world.guests.setRunning(service(op), String(op.node), true);
   },
   "service.delete": (op, world) => remove(world, HA_RESOURCES, service(op)),
+  /** Sets `runStrategy` or `onBoot` of the Guest. */
+  "guest.set": ({ op: _, service: name, ...spec }, world) => change(world, GUESTS, String(name), { spec }),
+  "guest.request": (op, world) => {
+    const annotations = { [REQUEST_ANNOTATION]: `${op.action}/${world.time.now}` };
+    change(world, GUESTS, service(op), { metadata: { annotations } });
+  },
   /** Written by the program that works on the guest, such as a backup. */
   "service.lock": (op, world) =>
     change(world, GUESTS, service(op), { status: { lock: LOCKS[String(op.lock ?? "backup")] ?? "Backup" } }, "status"),

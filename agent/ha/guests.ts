@@ -1,4 +1,14 @@
-import { type Guest, type HAResource, isDecided } from "../../crds/index.ts";
+import {
+  type AnyResource,
+  findCondition,
+  type Guest,
+  type HAResource,
+  implicitResource,
+  isDecided,
+  isOnDemand,
+  resourcesOf,
+  withoutHa,
+} from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { BootGuest, LrmGuestView, LrmState } from "./step/index.ts";
 
@@ -13,12 +23,37 @@ export interface GuestsHere {
 }
 
 /**
+ * The implicit resource of a guest without HA. One without a record is stopped, so it starts with its host while the controllers are away.
+ * Controllers of an earlier release write no record, and ask for a start with `migrationUid`.
+ */
+export function standingResource(guest: Guest): AnyResource {
+  const resource = implicitResource(guest);
+  const { nodeName = "", migrationUid } = guest.status ?? {};
+  if (resource.status !== undefined) return resource;
+  const status: HAResource["status"] =
+    migrationUid === undefined
+      ? { state: "Stopped", command: { uid: "", action: "None", data: { newest: true } } }
+      : { state: "Started", command: { uid: migrationUid, action: "Start" } };
+  return { ...resource, status: { ...status, nodeName } };
+}
+
+/** The resources of all guests. */
+export function commanded(guests: readonly Guest[], resources: readonly HAResource[]): AnyResource[] {
+  return resourcesOf({ guests, resources }).map((each) => (each.guest ? standingResource(each.guest) : each));
+}
+
+/** For a guest without an HAResource. */
+export function hasOnBoot({ spec }: Guest): boolean {
+  return spec.onBoot && isOnDemand(spec.runStrategy ?? "Unset");
+}
+
+/**
  * The guests that belong to this node or move to it, in the form that the LRM step needs.
  * @param unitsHere guests that have a process on this host
  */
 export function guestsHere(
   node: string,
-  resources: readonly HAResource[],
+  resources: readonly AnyResource[],
   objects: ReadonlyMap<string, Guest>,
   running: RunningHere,
   unitsHere: readonly string[],
@@ -28,7 +63,7 @@ export function guestsHere(
   const places = new Map<string, string | undefined>();
   for (const resource of resources) {
     const name = resource.metadata.name;
-    places.set(name, resource.status?.nodeName);
+    if (resource.guest === undefined) places.set(name, resource.status?.nodeName);
     const status = resource.status;
     if (
       status?.state === undefined ||
@@ -50,6 +85,8 @@ export function guestsHere(
         ...(data === undefined ? {} : { data }),
         ...(timeoutSeconds === undefined ? {} : { stopTimeoutSeconds: timeoutSeconds }),
       },
+      ...lifecycleOf(resource),
+      ...(findCondition(resource, "Fresh")?.reason === "NoCopy" && { hasNoCopy: true }),
       maxRestarts: resource.spec.maxRestarts,
       ...(resource.spec.recoveryPriority === 0 ? {} : { priority: resource.spec.recoveryPriority }),
       owner: objects.get(name)?.status?.nodeName ?? "",
@@ -63,6 +100,14 @@ export function guestsHere(
   return { guests, strays, undecided: strays.filter((name) => [undefined, node].includes(places.get(name))) };
 }
 
+function lifecycleOf(resource: AnyResource): Pick<LrmGuestView, "withoutHa" | "isSettled"> {
+  const strategy = withoutHa(resource);
+  if (strategy === undefined) return {};
+  const { command, result } = resource.status ?? {};
+  const isSettled = command?.action === "None" || command?.uid === result?.uid;
+  return { withoutHa: strategy, ...(isSettled && { isSettled }) };
+}
+
 /** The guests that are bound to this node, for the order of their start. */
 export function boundHere(
   node: string,
@@ -72,17 +117,21 @@ export function boundHere(
 ): BootGuest[] {
   return guests
     .filter(({ metadata, status }) => status?.nodeName === node && metadata.deletionTimestamp === undefined)
-    .map(({ metadata: { name }, spec, status }) => ({
-      id: name,
-      vmid: status?.vmid ?? 0,
-      ...(spec.startOrder === undefined ? {} : { order: spec.startOrder }),
-      delay: spec.startDelaySeconds * 1000,
-      onBoot: spec.onBoot && !isUnderHa(name) && status?.lock === undefined,
-      ...(status?.migrationUid === undefined || isUnderHa(name) || status.lock !== undefined
-        ? {}
-        : { migration: status.migrationUid }),
-      running: running(name),
-    }));
+    .map((guest) => {
+      const {
+        metadata: { name },
+        spec,
+        status,
+      } = guest;
+      return {
+        id: name,
+        vmid: status?.vmid ?? 0,
+        ...(spec.startOrder === undefined ? {} : { order: spec.startOrder }),
+        delay: spec.startDelaySeconds * 1000,
+        onBoot: hasOnBoot(guest) && !isUnderHa(name) && status?.lock === undefined,
+        running: running(name),
+      };
+    });
 }
 
 /**

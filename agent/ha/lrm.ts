@@ -79,7 +79,7 @@ export interface LrmOptions {
     expire(why: string): Promise<unknown>;
     renewing(renew: () => Promise<boolean>): Promise<void>;
   };
-  /** Writes HAResource.status.result. */
+  /** Writes the result of a command. */
   readonly report: (guest: string, result: CommandResult) => Promise<void>;
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
   readonly onEvent: (event: LrmEvent, type: Happening["type"]) => void;
@@ -517,7 +517,10 @@ export class Lrm {
 /** Whether a guest under HA may have a process here. */
 function mayRun({ guests, strays, processes }: LrmSurroundings): boolean {
   return (
-    strays.length > 0 || Object.entries(guests).some(([name, { running }]) => running !== false || processes.has(name))
+    strays.length > 0 ||
+    Object.entries(guests).some(
+      ([name, { running, withoutHa }]) => !withoutHa && (running !== false || processes.has(name)),
+    )
   );
 }
 

@@ -2,11 +2,12 @@ import {
   agentManager,
   type Cluster,
   findCondition,
+  GUESTS,
   HA_RESOURCES,
   nodeLeaseName,
   STORE_WENT_BACK,
 } from "../../crds/index.ts";
-import { applyStatus, type EventRecorder, execute, rfc3339 } from "../../kube/index.ts";
+import { applyStatus, type EventRecorder, execute, identityOf, patch, rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { GuestWatch } from "../guests/index.ts";
@@ -15,7 +16,7 @@ import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
-import { knownResults } from "./guests.ts";
+import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
 import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
@@ -108,7 +109,7 @@ export class NodeLrm {
         return { fenceMs: fenceDelay?.milliseconds, silenceMs: silenceDelay?.milliseconds };
       },
       leaseMs,
-      knownResults: knownResults(node, caches.resources()),
+      knownResults: knownResults(node, commanded(caches.guests(), caches.resources())),
     });
   }
 
@@ -202,14 +203,22 @@ function storeReturn({ client, clock, log, namespace, caches, members }: NodeLrm
   });
 }
 
-/** Writes the result of a command. It names the uid of the HAResource, so that a newer object of the same name does not get it. */
+/** Writes the result of a command. It names the uid of the object, so that a newer object of the same name does not get it. */
 async function writeResult(
   { client, clock, node, namespace, caches }: NodeLrmOptions,
   guest: string,
   result: CommandResult,
 ): Promise<void> {
-  const uid = caches.resource(guest)?.metadata.uid;
-  const metadata = { name: guest, namespace, ...(uid === undefined ? {} : { uid }) };
-  const status = { result: { ...result, completionTime: rfc3339(clock.wallMs()) } };
-  await execute(client, applyStatus(HA_RESOURCES, { metadata, status }, agentManager(node)));
+  const completed = { ...result, completionTime: rfc3339(clock.wallMs()) };
+  const resource = caches.resource(guest);
+  if (resource !== undefined) {
+    const written = { metadata: identityOf(resource), status: { result: completed } };
+    await execute(client, applyStatus(HA_RESOURCES, written, agentManager(node)));
+    return;
+  }
+  const { metadata, status } = caches.guest(guest) ?? {};
+  if (status?.nodeName !== node || status.lifecycle?.command.uid !== result.uid) return;
+  // An apply by this manager would remove the rest of its status.
+  const change = { metadata: { uid: metadata?.uid }, status: { commandResult: { message: null, ...completed } } };
+  await execute(client, patch(GUESTS, { namespace, name: guest }, change, agentManager(node), "status"));
 }

@@ -3,6 +3,7 @@ import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
+import { hasOnBoot, standingResource } from "./guests.ts";
 import type { NodeLease } from "./node-lease.ts";
 import { readNodeLeases } from "./node-leases.ts";
 import { type GuestFact, type LeaseFact, mayStart } from "./step/index.ts";
@@ -88,7 +89,9 @@ export class StartGate {
         "LeaseNotHeld",
         `the Lease of ${node} is not held by its agent, or the store went back in time`,
       );
-    const { state = "", nodeName: place = "", command: asked } = resource?.status ?? {};
+    const inForce = resource ?? (object && standingResource(object));
+    const { state = "", nodeName: place = "", command: asked } = inForce?.status ?? {};
+    const onBoot = resource === undefined && object !== undefined && hasOnBoot(object);
     const verdict = mayStart({
       guest,
       node,
@@ -98,7 +101,7 @@ export class StartGate {
       unheard: this.#unheard(leases),
       object: object === undefined ? undefined : factOf(object),
       ...(before === undefined ? {} : { before: factOf(before) }),
-      resource: resource === undefined ? undefined : { state, node: place, command: asked?.uid ?? "" },
+      resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },
     });
     if (!verdict.allowed) throw new StartRefused(verdict.reason, verdict.message);
     return object as Guest;

@@ -13,7 +13,7 @@ import type { GuestWatch } from "../guests/index.ts";
 import type { Membership } from "../membership/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
-import { boundHere, guestsHere } from "./guests.ts";
+import { boundHere, commanded, guestsHere } from "./guests.ts";
 import type { LrmSurroundings } from "./lrm.ts";
 
 export interface SurroundingsParts {
@@ -48,7 +48,7 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
     },
     ...guestsHere(
       node,
-      caches.resources(),
+      commanded(caches.guests(), caches.resources()),
       new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
       running,
       guests.here(),

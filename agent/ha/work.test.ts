@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pino } from "pino";
 import { ManualClock } from "../../kube/testing/index.ts";
+import { StartRefused } from "../guests/index.ts";
 import { WorkTable } from "./work.ts";
 
 test("a move that is given up ends as failed, and no other work does", async () => {
@@ -31,4 +32,14 @@ test("a move that is given up ends as failed, and no other work does", async () 
     ["app", undefined],
   ]);
   work.stop();
+});
+
+test("a start that meets a Guest in the middle of its apply is refused as routine, which is no warning", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const refuse = () => Promise.reject(new StartRefused("GuestChanged", "it has changed"));
+  const operations = { start: refuse, stop: refuse, handOver: refuse, move: refuse };
+  const work = new WorkTable(operations, new ManualClock(), pino({ level: "silent" }), resolve);
+  work.begin("web", "u1", { action: "start" });
+  await promise;
+  assert.deepEqual([work.view.web?.outcome, work.view.web?.isRoutine], ["TryAgain", true]);
 });

@@ -1,4 +1,4 @@
-import { GUESTS, HA_RESOURCES, nodeOfDisk, volumesOf } from "../../crds/index.ts";
+import { GUESTS, HA_RESOURCES, implicitResource, nodeOfDisk, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner } from "../owner/index.ts";
@@ -32,8 +32,10 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
       throw refused(
         `${name} must have run on ${node} last; move it there while it runs (kubectl quorate migrate ${name} ${node} -n ${namespace}), and stop it`,
       );
-    if (resource?.spec.state === "Started")
-      throw refused(`HA is to keep ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`);
+    if ((resource ?? implicitResource(guest)).spec.state === "Started")
+      throw refused(
+        `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
+      );
     const source = await storage.branches.open(branch.name);
     await storage.activate(branch.volume, uid);
     await storage.branches.replace(branch.volume, source.path, clock.wallMs());

@@ -82,7 +82,7 @@ export class NodeReplication {
       parts: (target, guest) => this.#parts(target, guest),
       claims: this.#claims,
       isLeaving: (name) => {
-        const { nodeName = node, targetNodeName = node } = caches.resource(name)?.status ?? {};
+        const { nodeName = node, targetNodeName = node } = caches.record(name) ?? {};
         return nodeName !== node || targetNodeName !== node;
       },
     });

@@ -172,6 +172,8 @@ describe("with the chart's roles and policies", { skip }, () => {
         "spec.ha.watchdogTimeoutSeconds",
       ],
       ["Cluster lab", { spec: { tokenMilliseconds: 2000, ha: { scheduler: null } } }, "spec.tokenMilliseconds"],
+      ["Guest web1", { spec: { runStrategy: "Always", onBoot: true } }, "spec.onBoot"],
+      ["Guest web1", { metadata: { annotations: { "quorate.dev/provisioned": "true" } } }, "metadata.annotations"],
       ["HAResource web1", { spec: { groupName: "first" } }, "spec.groupName"],
       ["ReplicationJob web1.n2", { spec: { removalPolicy: "Keep" } }, "spec.removalPolicy"],
     ] as const) {
@@ -180,6 +182,8 @@ describe("with the chart's roles and policies", { skip }, () => {
       assert.match(refusal, new RegExp(`and not ${said.replaceAll(".", "\\.")};`));
       assert.equal(await api.call("q-admin", "PATCH", path(what), change), undefined);
     }
+    const start = { metadata: { annotations: { "quorate.dev/request": "Start/1" } }, spec: { runStrategy: "Manual" } };
+    assert.equal(await api.call("q-operator", "PATCH", path("Guest web1"), start), undefined);
     const force = { acceptDataAgeSeconds: 60 };
     const forced = ours("Migration", "back", { guestName: "web1", targetNodeName: "n1", force }, {}).object;
     const migrations = OBJECTS["Migration back"]?.collection ?? "";

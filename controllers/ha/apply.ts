@@ -1,21 +1,11 @@
-import {
-  CRM_HOLDER,
-  GUESTS,
-  GUESTS_ANNOTATION,
-  type Guest,
-  MANAGERS,
-  type Migration,
-  nodeLeaseName,
-} from "../../crds/index.ts";
+import { CRM_HOLDER, GUESTS, GUESTS_ANNOTATION, MANAGERS, nodeLeaseName } from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, takeLease } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { bind } from "../binding.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type Known, type ProvenFence, writeOf } from "./effect-writes.ts";
-import { uidOf } from "./migration-verdict.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import type { CrmEffect } from "./step/index.ts";
 import { lockOf } from "./view.ts";
@@ -73,6 +63,7 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       const now = { elapsedMs: context.clock.elapsedMs(), wallMs: context.clock.wallMs() };
       const write = writeOf(effect, objects, context, now);
       if (write === undefined) return false;
+      if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
       // A binding lets another node start the guest. A controller that no longer leads must not write it.
       if (effect.type === "setNodeOwner") requireMayAct(context);
       await execute(client, write, { signal });
@@ -106,22 +97,14 @@ async function take(
 }
 
 /**
- * Binds a guest that is not under HA to the target of a forced Migration, which has it started there. The stream of Leases may be late, and the
- * node be back. So nothing is done unless its Lease in the store is still the one that was judged.
+ * The stream of Leases may be late, and a host that was confirmed off be back. It may have started its guests without HA then.
+ * @throws QuorateError ProofOutdated
  */
-export async function takeGuest(
-  guest: Guest,
-  migration: Migration,
-  { leases }: ClusterObjects,
-  context: ApplyContext,
-): Promise<void> {
+async function requireSameLease(node: string, { leases }: ClusterObjects, context: ApplyContext): Promise<void> {
   const { client, namespace, signal } = context;
-  const source = guest.status?.nodeName ?? "";
-  const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(source) }, { signal });
-  if (lease?.metadata.resourceVersion !== leaseOf(source, leases)?.metadata.resourceVersion) return;
-  requireMayAct(context);
-  const given = { nodeName: migration.spec.targetNodeName, migrationUid: uidOf(migration) };
-  await execute(client, bind(guest, given, MANAGERS.ha), { signal });
+  const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(node) }, { signal });
+  if (lease?.metadata.resourceVersion === leaseOf(node, leases)?.metadata.resourceVersion) return;
+  throw new QuorateError("ProofOutdated", `no guest is taken from node "${node}": its Lease has changed meanwhile`);
 }
 
 /** Right before a write that cannot be taken back. @throws QuorateError LeadershipLost */

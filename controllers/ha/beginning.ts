@@ -1,6 +1,6 @@
 /** The state with which a leader begins, rebuilt from the objects. Pure. */
 
-import type { HAResource } from "../../crds/index.ts";
+import { type HAResource, resourcesOf } from "../../crds/index.ts";
 import { isEarlierVersion } from "../../kube/index.ts";
 import { disarmOf } from "./cluster-status.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -15,7 +15,7 @@ export type Remembered = Pick<CrmState, "left" | "settledReturns" | "settledAt">
 export function stateOnRecord(objects: ClusterObjects, remembered: Remembered, now: Milliseconds): CrmState {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const records = Object.fromEntries(
-    objects.resources.flatMap((resource) => {
+    resourcesOf(objects).flatMap((resource) => {
       const record = guestRecordOf(resource, guests.get(resource.metadata.name), now);
       return record === undefined ? [] : [[resource.metadata.name, record] as const];
     }),

@@ -1,11 +1,11 @@
 import { randomBytes as systemRandomBytes } from "node:crypto";
-import { CLUSTER_NODES } from "../../crds/index.ts";
+import { CLUSTER_NODES, resourcesOf } from "../../crds/index.ts";
 import { type EventRecorder, histogram, type KubeApi, type Write } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute, type Leadership, wallAt } from "../runtime/index.ts";
-import { type ApplyContext, applyCrmEffects, takeGuest } from "./apply.ts";
+import { type ApplyContext, applyCrmEffects } from "./apply.ts";
 import { BackgroundWriter } from "./background-writer.ts";
 import { type Begun, begunWith, isOverwritten, type Remembered, stateOnRecord } from "./beginning.ts";
 import { unrecoverableNodes } from "./cluster-status.ts";
@@ -157,8 +157,8 @@ export class ClusterCrm {
     let steps = 0;
     try {
       for (let step = 0; step < STEPS_A_ROUND; step += 1) {
-        if (isOverwritten(this.#begun, this.#options.objects()?.resources ?? [], this.#beginning))
-          this.#state = undefined;
+        const stored = this.#options.objects();
+        if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
         const read = await this.#readAnew(leadership);
         // This step follows a fence. A host may have sent its last difference a moment before it.
@@ -221,8 +221,6 @@ export class ClusterCrm {
       this.#beside.start(() => writesBeside(objects, result, context, moment), signal);
     }
     const after = { ...facts, state: result.state };
-    for (const [guest, migration] of this.#migrations.takings(after))
-      await takeGuest(guest, migration, objects, context);
     const moves = this.#migrations.writes(after, result.refused);
     isWritten = (await this.#tryAll(moves, signal)) && isWritten;
     this.#proofs.start(() => this.#proofWrites(objects, result.state, view), signal);
@@ -363,8 +361,8 @@ export class ClusterCrm {
     // unique.
     const { randomBytes = systemRandomBytes } = this.#options;
     this.#beginning = `${incarnation}-${randomBytes(6).toString("hex")}`;
-    this.#spentResults = spentResults(objects.resources);
-    this.#begun = begunWith(objects.resources);
+    this.#spentResults = spentResults(resourcesOf(objects));
+    this.#begun = begunWith(resourcesOf(objects));
     return stateOnRecord(objects, this.#remembered, now);
   }
 }

@@ -5,6 +5,8 @@ import { QuorateError } from "../../lib/errors.ts";
 import { bind } from "../binding.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
 import { type CrmWord, clusterStatusWrite } from "./cluster-status.ts";
+import { lifecycleWrite } from "./lifecycle-writes.ts";
+import { uidOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { GuestSight } from "./readiness.ts";
 import { type FailoverNotes, guestStatus, nodeStatus } from "./records.ts";
@@ -35,6 +37,10 @@ export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: 
   switch (effect.type) {
     case "setResource": {
       const { guest, record } = effect;
+      if (record.withoutHa) {
+        const object = objects.guests.find(({ metadata }) => metadata.name === guest);
+        return object && lifecycleWrite(object, record, wall);
+      }
       const resource = objects.resources.find(({ metadata }) => metadata.name === guest);
       if (resource === undefined) return undefined;
       const notes = known.notes(guest, record, now);
@@ -62,8 +68,8 @@ export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: 
 }
 
 function bindingWrite(
-  { guest: name, node, from }: Extract<CrmEffect, { type: "setNodeOwner" }>,
-  { guests }: ClusterObjects,
+  { guest: name, node, from, starts }: Extract<CrmEffect, { type: "setNodeOwner" }>,
+  { guests, migrations }: ClusterObjects,
 ): Write | undefined {
   const guest = guests.find(({ metadata }) => metadata.name === name);
   const owner = guest?.status?.nodeName;
@@ -74,7 +80,11 @@ function bindingWrite(
       `Guest "${name}" is bound to ${owner ?? "no node"}, not to ${from}; its move to ${node} is decided anew`,
     );
   }
-  return bind(guest, { nodeName: node }, MANAGERS.ha);
+  // An agent of an earlier release reads no lifecycle. It starts the guest for this uid.
+  const migration = migrations.find(
+    ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
+  );
+  return bind(guest, { nodeName: node, ...(starts && migration && { migrationUid: uidOf(migration) }) }, MANAGERS.ha);
 }
 
 /** The time is always that of the fence, even if the node's state is written again much later. */

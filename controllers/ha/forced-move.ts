@@ -6,6 +6,7 @@ import { dataByNode, type Guest, type Migration, type NodeData, UNKNOWN_TIME } f
 import { leaseEpoch } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import {
+  arrivedWithoutHa,
   atTarget,
   failed,
   inError,
@@ -13,8 +14,6 @@ import {
   objection,
   refusal,
   resourceOf,
-  runs,
-  uidOf,
   waits,
 } from "./migration-verdict.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
@@ -32,15 +31,13 @@ export interface ForceFacts {
 }
 
 export interface ForcedVerdict extends MigrationVerdict {
-  /** HA may recover the guest on the target, and nowhere else. */
+  /** The guest may go on on the target, and nowhere else. One under HA still waits for its fence. For any other, this is the proof. */
   readonly recovers?: true;
-  /** This guest, which is not under HA, may be bound to the target now. */
-  readonly takes?: Guest;
 }
 
 /** The highest `acceptDataAgeSeconds`. It accepts a copy of unknown age, too. */
 const ANY_AGE_SECONDS = 315_360_000;
-/** No agent answers for a guest that is not under HA. So its start has failed when it does not run after this time. */
+/** The start of a guest without HA has failed when it does not run after this time: its agent may be gone, or too old to answer. */
 const START_MS = 300_000;
 
 /** How far a forced Migration is, and what it allows now. Only for the first open Migration of a guest. */
@@ -54,7 +51,7 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   if (impossible !== undefined) return impossible;
   if (guest === undefined || source === undefined)
     return failed("GuestNotBound", `"${name}" has no node to be taken from; its condition Ready says why`);
-  if (source === target) return arrival(migration, guest, facts);
+  if (source === target) return arrival(migration, facts);
   // Without a record, the node is from a cache, which may not show the move yet.
   const isBack = record !== undefined && migration.status?.state === "Running";
   if (source !== (migration.status?.sourceNodeName ?? source) || isBack)
@@ -129,7 +126,11 @@ function withConsent({ metadata, status }: Migration, guest: Guest, source: stri
     `"${name}" may still run on ${source}. Make sure that the host is off, then: kubectl quorate confirm-off ${source} -n ${metadata.namespace}`,
   );
   if (resource !== undefined) return { ...unproven, recovers: true };
-  return isConfirmedOff(source, name, facts) ? { ...accepted, takes: guest } : unproven;
+  // In Recovery, its agent has refused the start. That counts only while the agent is heard: somebody may start the guest by hand.
+  const { member, agentAlive, guests } = named(facts.view.nodes, source) ?? {};
+  const isRefused = named(state.guests, name)?.state === "Recovery" && member && agentAlive && !guests?.has(name);
+  const isOff = isRefused || isConfirmedOff(source, name, facts);
+  return isOff ? { ...accepted, recovers: true } : unproven;
 }
 
 /**
@@ -147,20 +148,16 @@ function isConfirmedOff(node: string, guest: string, { objects, view }: ForceFac
   return isWord && proof?.lease.epoch === leaseEpoch(lease) - 1 && guestsIn(lease)?.has(guest) !== true;
 }
 
-function arrival(migration: Migration, { status }: Guest, { state, wallMs }: ForceFacts): MigrationVerdict {
+function arrival(migration: Migration, { state, objects, wallMs }: ForceFacts): MigrationVerdict {
   const { guestName: name, targetNodeName: target } = migration.spec;
   const record = named(state.guests, name);
-  if (record !== undefined) return atTarget(migration, record);
-  const isRunning = status?.state === "Running" && status.lastNodeName === target;
-  if (isRunning || status?.migrationUid !== uidOf(migration))
-    return { state: "Succeeded", reason: "Arrived", message: `"${name}" ${isRunning ? "runs" : "is"} on ${target}` };
-  if (wallMs - Date.parse(migration.status?.startTime ?? "") > START_MS)
-    return failed(
-      "StartFailed",
-      `"${name}" belongs to ${target} now, and did not start; kubectl describe guest ${name} says why. Put it under HA to start or move it`,
-    );
-  return runs(
-    "Starting",
-    `"${name}" belongs to ${target} now and starts there; kubectl describe guest ${name} shows how that goes`,
+  if (record === undefined) return { state: "Succeeded", reason: "Arrived", message: `"${name}" is on ${target}` };
+  if (!record.withoutHa) return atTarget(migration, record);
+  const verdict = arrivedWithoutHa(migration, record, objects);
+  if (verdict.state !== "Running" || !(wallMs - Date.parse(migration.status?.startTime ?? "") > START_MS))
+    return verdict;
+  return failed(
+    "StartFailed",
+    `"${name}" belongs to ${target} now, and did not start; kubectl quorate why ${name} says why`,
   );
 }

@@ -160,7 +160,7 @@ const startFailures = counter("quorate_ha_start_failures_total", "Starts that fa
 gauge("quorate_ha_guests", "Guests under HA.", ["namespace", "state"], (g) => {
   g.reset();
   for (const [namespace, { state }] of shown)
-    for (const guest of Object.values(state.guests)) g.inc({ namespace, state: guest.state });
+    for (const guest of Object.values(state.guests)) if (!guest.withoutHa) g.inc({ namespace, state: guest.state });
 });
 gauge("quorate_ha_node_state", "1 for the state that each node has.", ["namespace", "node", "state"], (g) => {
   g.reset();

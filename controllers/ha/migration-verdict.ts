@@ -1,5 +1,11 @@
 /** How far a Migration is, why it waits or failed, and what a person can do. Pure. */
-import { type HAResource, type Migration, type MigrationStatus, whyNotStartable } from "../../crds/index.ts";
+import {
+  type HAResource,
+  type Migration,
+  type MigrationStatus,
+  resourcesOf,
+  whyNotStartable,
+} from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
@@ -52,7 +58,7 @@ export const failed = (reason: string, message: string): MigrationVerdict => ({ 
 /** What is wrong with the Migration itself, whatever its guest does. */
 export function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
   const { guests, nodes } = objects;
-  const { guestName: guest, targetNodeName: target, mode, onLiveUnavailable, force } = spec;
+  const { guestName: guest, targetNodeName: target, mode, onLiveUnavailable } = spec;
   if (mode === "Live" && onLiveUnavailable !== "Relocate")
     return failed(
       "LiveUnavailable",
@@ -70,13 +76,11 @@ export function objection({ spec }: Migration, objects: ClusterObjects): Migrati
   const unfit = moved.status?.nodeName === target ? undefined : whyNotStartable(moved, node);
   if (unfit !== undefined)
     return failed("TargetCannotStart", `"${guest}" was left alone: "${target}" ${unfit}. Then migrate again`);
-  const resource = resourceOf(guest, objects);
-  if (resource === undefined ? force !== undefined : resource.spec.state !== "Ignored") return undefined;
-  const how =
-    resource === undefined
-      ? `Apply an HAResource "${guest}", with spec.state Stopped if the guest shall not run`
-      : `Set spec.state of HAResource "${guest}", which is Ignored, to Started or Stopped`;
-  return failed("NotUnderHA", `only HA moves guests, and "${guest}" is not under HA. ${how}, and migrate again`);
+  if (resourceOf(guest, objects)?.spec.state !== "Ignored") return undefined;
+  return failed(
+    "NotUnderHA",
+    `HAResource "${guest}" is Ignored, so nothing moves the guest. Set its spec.state to Started or Stopped, or delete it, and migrate again`,
+  );
 }
 
 /** The first of its guest, which has not begun to move. */
@@ -120,8 +124,9 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   const { node, state, command } = record;
   if (command.request === uidOf(migration))
     return runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
-  if (node === target) return atTarget(migration, record);
-  const result = resourceOf(guest, objects)?.status?.result;
+  if (node === target)
+    return record.withoutHa ? arrivedWithoutHa(migration, record, objects) : atTarget(migration, record);
+  const result = resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status?.result;
   const why = result?.outcome === "Failed" && result.message !== undefined ? ` (${result.message})` : "";
   const now =
     state === "Fence" || state === "Recovery"
@@ -143,7 +148,9 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
       return runs("Starting", `"${guest}" belongs to ${target} now and starts there`);
     case "RequestStop":
     case "Stopped":
-      return arrived(`"${guest}" is on ${target}, where it is not started, as its HAResource says`);
+      return arrived(
+        `"${guest}" is on ${target}, where it is not started${record.withoutHa ? "" : ", as its HAResource says"}`,
+      );
     case "Error":
     case "Relocate":
     case "Migrate":
@@ -154,6 +161,22 @@ export function atTarget(migration: Migration, record: GuestRecord): MigrationVe
     default:
       return runs("Starting", `"${guest}" belongs to ${target} now, and is in state ${record.state}`);
   }
+}
+
+/** The same for a guest without HA. An agent of an earlier release starts it without an answer, and a failed start leaves it stopped. */
+export function arrivedWithoutHa(
+  migration: Migration,
+  record: GuestRecord,
+  { guests }: ClusterObjects,
+): MigrationVerdict {
+  const { guestName: guest, targetNodeName: target } = migration.spec;
+  const { state, lastNodeName, migrationUid, commandResult } =
+    guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
+  if (state === "Running" && lastNodeName === target)
+    return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
+  const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";
+  if (record.state !== "Stopped" || migrationUid !== uidOf(migration) || !hasFailed) return atTarget(migration, record);
+  return failed("StartFailed", `"${guest}" belongs to ${target} now, and did not start: ${commandResult.message}`);
 }
 
 /** Why the target was refused, in words. */

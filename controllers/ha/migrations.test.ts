@@ -177,6 +177,7 @@ describe("a migration that cannot be", () => {
         spec: { resources: { memory: "1Gi" }, service: { unit: "x.service" } },
       },
     ]);
+    await world.apply([{ kind: "HAResource", metadata: { name: "free" }, spec: { state: "Ignored" } }]);
     await world.bind("free", "n1");
     await migrate(world, "free", "n2", to("free"));
     await migrate(world, "here", "n1");
@@ -189,7 +190,7 @@ describe("a migration that cannot be", () => {
       /^Failed False LiveUnavailable: .* mode: Relocate, or with onLiveUnavailable/,
     );
     assert.match(await said(world, "nobody"), /^Failed False GuestNotFound: there is no Guest "web9"/);
-    assert.match(await said(world, "free"), /^Failed False NotUnderHA: .* Apply an HAResource "free"/);
+    assert.match(await said(world, "free"), /^Failed False NotUnderHA: HAResource "free" is Ignored/);
     assert.match(
       await said(world, "away"),
       /^Failed False TargetNotOnline: "n3" takes no guests now: .* clusternode n3/,

@@ -1,13 +1,5 @@
 /** Migrations: moves that people ask for. Each guest has one at a time. */
-import {
-  byAge,
-  GUESTS,
-  type Guest,
-  MANAGERS,
-  MIGRATIONS,
-  type Migration,
-  type MigrationStatus,
-} from "../../crds/index.ts";
+import { byAge, GUESTS, MANAGERS, MIGRATIONS, type Migration, type MigrationStatus } from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
@@ -66,11 +58,6 @@ export class Migrations {
     return view;
   }
 
-  /** Guests that are not under HA, and that a Migration may take from their dead nodes now. */
-  takings(facts: ForceFacts): [Guest, Migration][] {
-    return [...this.#forced(facts)].flatMap(([migration, { takes }]) => (takes ? [[takes, migration]] : []));
-  }
-
   #forced(facts: ForceFacts): Map<Migration, ForcedVerdict> {
     const firsts = this.#queues(facts.objects, facts.state).flatMap(([first]) => (first?.spec.force ? [first] : []));
     return new Map(firsts.map((migration) => [migration, forcedVerdict(migration, facts)]));
@@ -91,7 +78,7 @@ export class Migrations {
         const node =
           record?.node ?? objects.guests.find(({ metadata }) => metadata.name === guestName)?.status?.nodeName;
         const verdict =
-          forced.get(migration)?.recovers && record?.state === "Recovery"
+          forced.get(migration)?.recovers && (record?.state === "Recovery" || record?.withoutHa)
             ? barred(migration)
             : (forced.get(migration) ?? verdictOf(migration, queue[0] ?? migration, { objects, state, refused }));
         const status = statusOf(migration, verdict, node, rfc3339(facts.wallMs));

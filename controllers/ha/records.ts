@@ -1,9 +1,11 @@
 import {
+  type AnyResource,
   type ClusterNode,
   type ClusterNodeStatus,
   type Failover,
   type FenceRecord,
   type Guest,
+  type GuestLifecycle,
   type HAResource,
   type HAResourceStatus,
   isDecided,
@@ -17,7 +19,7 @@ import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type No
  * ignored: then it is adopted anew, unguarded. Times that other hosts wrote are not used: `since` begins now.
  */
 export function guestRecordOf(
-  resource: HAResource,
+  resource: AnyResource,
   guest: Guest | undefined,
   now: Milliseconds,
 ): GuestRecord | undefined {
@@ -43,6 +45,8 @@ export function guestRecordOf(
     ...(status.attempts?.crashed === true ? { crashed: true } : {}),
     ...(status.homeNodeName === undefined ? {} : { home: status.homeNodeName }),
     ...(status.guarded === undefined ? {} : { guarded: status.guarded }),
+    ...(status.requestId === undefined ? {} : { requestId: status.requestId }),
+    ...(resource.guest && { withoutHa: true, wish: resource.spec.state === "Started" ? "Started" : "Stopped" }),
     ...(resource.metadata.uid === undefined ? {} : { uid: resource.metadata.uid }),
     ...(guest?.metadata.uid === undefined ? {} : { guestUid: guest.metadata.uid }),
     ...(isTakenIn(status) ? { processed: `${status.command.uid}/Ok` } : {}),
@@ -112,6 +116,27 @@ export interface FailoverNotes {
   readonly ageOfDataSeconds?: number;
 }
 
+/** What an HAResource and the lifecycle of a Guest both keep of a record. */
+export function recordStatus(record: GuestRecord, before: HAResourceStatus | undefined, wall: string): GuestLifecycle {
+  const moved = before?.state !== record.state || before.nodeName !== record.node;
+  return {
+    state: record.state,
+    nodeName: record.node,
+    ...(record.target === undefined ? {} : { targetNodeName: record.target }),
+    ...(record.home === undefined ? {} : { homeNodeName: record.home }),
+    lastTransitionTime: moved || before?.lastTransitionTime === undefined ? wall : before.lastTransitionTime,
+    ...(record.requestId === undefined ? {} : { requestId: record.requestId }),
+    command: {
+      uid: record.command.uid,
+      action: record.command.action,
+      ...(record.command.target === undefined ? {} : { targetNodeName: record.command.target }),
+      ...(record.command.stopTimeoutSeconds === undefined ? {} : { timeoutSeconds: record.command.stopTimeoutSeconds }),
+      ...(record.command.request === undefined ? {} : { migrationUid: record.command.request }),
+      ...(record.command.data === undefined ? {} : { data: record.command.data }),
+    },
+  };
+}
+
 /** All that the CRM owns of HAResource.status. Server-side apply removes what is left out. */
 export function guestStatus(
   resource: HAResource,
@@ -121,28 +146,15 @@ export function guestStatus(
   sight: GuestSight,
 ): HAResourceStatus {
   const before = resource.status;
-  const moved = before?.state !== record.state || before.nodeName !== record.node;
   const message = describe(resource, record);
   const failover = lastFailover(before?.lastFailover, record, notes, wall, before);
   const error = record.state === "Error";
   const fresh = sight.fresh?.(resource, record);
   return {
     observedGeneration: resource.metadata.generation ?? 0,
-    state: record.state,
-    nodeName: record.node,
-    ...(record.target === undefined ? {} : { targetNodeName: record.target }),
-    ...(record.home === undefined ? {} : { homeNodeName: record.home }),
+    ...recordStatus(record, before, wall),
     ...(record.guarded === undefined ? {} : { guarded: record.guarded }),
-    lastTransitionTime: moved || before?.lastTransitionTime === undefined ? wall : before.lastTransitionTime,
     ...(message === "" ? {} : { message }),
-    command: {
-      uid: record.command.uid,
-      action: record.command.action,
-      ...(record.command.target === undefined ? {} : { targetNodeName: record.command.target }),
-      ...(record.command.stopTimeoutSeconds === undefined ? {} : { timeoutSeconds: record.command.stopTimeoutSeconds }),
-      ...(record.command.request === undefined ? {} : { migrationUid: record.command.request }),
-      ...(record.command.data === undefined ? {} : { data: record.command.data }),
-    },
     attempts: {
       relocations: record.relocations,
       triedNodeNames: [...record.triedNodes],

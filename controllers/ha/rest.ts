@@ -12,8 +12,8 @@ export function isAtRest({ effects, events, state }: CrmStepResult): boolean {
     storeWentBack === undefined &&
     Object.values(nodes).every(({ state }) => state === "Online") &&
     Object.values(guests).every(
-      ({ state, moveBackoff, balanceBackoff, queued }) =>
-        RESTING.has(state) && moveBackoff === undefined && balanceBackoff === undefined && queued === undefined,
+      ({ state, moveBackoff, balanceBackoff, startBackoff, queued }) =>
+        RESTING.has(state) && (moveBackoff ?? balanceBackoff ?? startBackoff ?? queued) === undefined,
     )
   );
 }

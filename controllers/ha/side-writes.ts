@@ -5,6 +5,7 @@ import { clusterStatusWrite } from "./cluster-status.ts";
 import { FRESH } from "./data-loss.ts";
 import { type Known, writeOf } from "./effect-writes.ts";
 import { ignoredWrites } from "./ignored.ts";
+import { spentLifecycles } from "./lifecycle-writes.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { queuedWrites } from "./queued.ts";
 import { outdated } from "./readiness.ts";
@@ -27,6 +28,7 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
     ...(word === undefined ? [] : [word]),
     ...unready.flatMap((effect) => writeOf(effect, objects, known, now) ?? []),
     ...ignoredWrites(objects, wall),
+    ...spentLifecycles(objects),
     ...queuedWrites(objects, result.state, said.quorate, wall),
   ];
 }

@@ -1,4 +1,5 @@
 import {
+  type AnyResource,
   bytesOf,
   type ClusterNode,
   CRM_HOLDER,
@@ -8,10 +9,13 @@ import {
   isLeaving,
   MODE_ANNOTATION,
   nobodyStays,
+  parseRequest,
   resolveGroup,
   resolveRule,
+  resourcesOf,
   STABLE_AFTER_MS,
   whyNotStartable,
+  withoutHa,
 } from "../../crds/index.ts";
 import { leaseHolder } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -160,16 +164,18 @@ function guestViews(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );
   const views: Record<string, GuestView> = {};
-  for (const resource of objects.resources) {
+  for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
     const guest = guests.get(name);
-    if (guest?.status?.nodeName === undefined || resource.metadata.deletionTimestamp !== undefined) continue;
+    const isDeleted = resource.metadata.deletionTimestamp !== undefined && resource.guest === undefined;
+    if (guest?.status?.nodeName === undefined || isDeleted) continue;
     if (incomplete.has(name) && isQueued(resource)) continue;
     const runsOn = running.get(name);
     const load = measured.get(name);
     const view = {
       ...guestView(resource, guest, guest.status.nodeName, spentResults?.get(name)),
       ...dataOf(resource, guest, jobs.get(name) ?? [], places),
+      ...lifecycleOf(resource, guest),
       ...stability(resource, guest, wallMs),
       ...readiness(guest),
       ...unfitNodes(guest, objects.nodes),
@@ -184,6 +190,13 @@ function readiness(guest: Guest): Pick<GuestView, "isUnready"> {
   return guest.status?.state === "Running" && findCondition(guest, "Ready")?.status === "False"
     ? { isUnready: true }
     : {};
+}
+
+/** Without HA, only a person may let a guest go on from older data. */
+function lifecycleOf(resource: AnyResource, guest: Guest): Pick<GuestView, "withoutHa" | "oldestData" | "request"> {
+  const strategy = withoutHa(resource);
+  const request = parseRequest(guest);
+  return { ...(strategy && { withoutHa: strategy, oldestData: Infinity }), ...(request && { request }) };
 }
 
 function stability(resource: HAResource, { status }: Guest, wallMs: number): Pick<GuestView, "isStable"> {

@@ -15,7 +15,7 @@ spec:
       - apiGroups: [quorate.dev]
         apiVersions: ["*"]
         operations: [UPDATE]
-        resources: [clusters, clusternodes, haresources, replicationjobs]
+        resources: [clusters, clusternodes, guests, haresources, replicationjobs]
       - apiGroups: [quorate.dev]
         apiVersions: ["*"]
         operations: [CREATE]
@@ -30,7 +30,7 @@ spec:
       expression: request.resource.resource
     # The one field of each kind. What a Cluster has in spec.ha is compared below.
     - name: field
-      expression: "{'clusters': 'ha', 'clusternodes': 'availability', 'haresources': 'state', 'replicationjobs': 'runNow'}"
+      expression: "{'clusters': 'ha', 'clusternodes': 'availability', 'guests': 'runStrategy', 'haresources': 'state', 'replicationjobs': 'runNow'}"
     - name: isUpdate
       expression: request.operation == 'UPDATE'
     - name: spec
@@ -42,10 +42,15 @@ spec:
         !variables.isUpdate || variables.kind != 'clusters' ? [] : (object.spec.ha.filter(f, !(f in oldObject.spec.ha) ||
         object.spec.ha[f] != oldObject.spec.ha[f]) + oldObject.spec.ha.filter(f, !(f in object.spec.ha))).filter(f, f !=
         'disarm').map(f, 'spec.ha.' + f)
+    # A request to start, stop or restart is an annotation of the Guest.
+    - name: hasOtherAnnotations
+      expression: >-
+        variables.isUpdate && [object, oldObject].exists(o, o.metadata.?annotations.orValue({}).exists(key,
+        (variables.kind != 'guests' || key != 'quorate.dev/request') && object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key]))
     - name: metadata
       expression: >-
-        !variables.isUpdate ? [] : ['labels', 'annotations', 'finalizers', 'ownerReferences'].filter(f, object.metadata[?f] !=
-        oldObject.metadata[?f]).map(f, 'metadata.' + f)
+        !variables.isUpdate ? [] : ['labels', 'annotations', 'finalizers', 'ownerReferences'].filter(f, f == 'annotations' ?
+        variables.hasOtherAnnotations : object.metadata[?f] != oldObject.metadata[?f]).map(f, 'metadata.' + f)
     - name: foreign
       expression: variables.spec + variables.ha + variables.metadata
   validations:

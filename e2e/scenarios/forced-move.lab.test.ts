@@ -24,6 +24,29 @@ async function install(lab: Lab): Promise<Installed> {
 describe("a guest without HA whose host dies", { skip }, () => {
   const scene = sceneOf("forced-move", install);
 
+  it("is stopped, started and restarted on demand before, and leaves a host in maintenance and returns", async () => {
+    const { installed, watch } = scene();
+    const field = (path: string) => installed.kubectl(["get", "guest", "web1", "-o", `jsonpath={.status.${path}}`]);
+    const until = (what: string, isSo: () => Promise<boolean>) => waitFor(isSo, 180_000, what);
+    const runsOn = (node: string, notSince: string) =>
+      until(`a new run on ${node}`, async () => {
+        const isNew = (await field("startTime")) !== notSince && (await field("lastNodeName")) === node;
+        return isNew && (await field("state")) === "Running";
+      });
+    const after = async (node: string, ...command: string[]) => {
+      const before = await field("startTime");
+      await installed.plugin(...command);
+      await runsOn(node, before);
+    };
+    await installed.plugin("stop", "web1");
+    await until("the stop", async () => (await field("state")) === "Stopped");
+    await after("n1", "start", "web1");
+    await after("n1", "restart", "web1");
+    await after("n2", "maintenance", "n1", "on");
+    await after("n1", "maintenance", "n1", "off");
+    assert.equal(watch.most, 1);
+  });
+
   it("goes on from its copy by hand; its host returns, does not start it, and keeps the old disk", async (t) => {
     const { lab, installed, watch } = scene();
     const [home, target] = [lab.host("n1"), lab.host("n2")];

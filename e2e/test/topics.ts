@@ -45,7 +45,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "an upgrade from the released version, and a failover",
     only: ["e2e/compatibility/upgrade.lab.test.ts"],
   },
-  model: { about: "the fencing model, with many faults", also: ["e2e/test/fencing.model.test.ts"] },
+  model: {
+    about: "the fencing model, with many faults",
+    also: ["e2e/test/fencing.model.test.ts", "e2e/test/lifecycle.model.test.ts"],
+  },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
     also: ["simulator/scenarios.test.ts", "simulator/search.test.ts", "simulator/disks/disks.test.ts"],

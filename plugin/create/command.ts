@@ -67,7 +67,8 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
   if (!flags.dryRun) await createAll(client, objects);
   for (const { object } of objects)
     print(`${object.kind} ${object.metadata.name} ${flags.dryRun ? "would be created" : "created"}\n`);
-  if (!starts) print(`${name} stays stopped: only HA starts guests. Use --ha, or apply an HAResource (docs/ha.md).\n`);
+  if (!starts)
+    print(`${name} stays stopped: start it with kubectl quorate start ${name}, or put it under HA (docs/ha.md).\n`);
   if (flags.dryRun || !flags.wait || !starts) return;
 
   const whatNext = `The objects stay, and Quorate goes on with them.

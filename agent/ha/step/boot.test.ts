@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts";
 import type { BootGuest, DecidedState, LrmGuestView, LrmView, LrmWork, Outcome } from "./types.ts";
 
-interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot" | "migration">> {
+interface Played extends Partial<Pick<BootGuest, "order" | "delay" | "onBoot">> {
   /** Of its HAResource, at a second. */
   readonly ha?: (second: number) => DecidedState;
   /** Of each start, which takes a second. */
@@ -31,7 +31,12 @@ function boot(guests: Record<string, Played>, at: (second: number) => Partial<Lr
       ...{ node: "n1", quorate: true, storeReadable: true, disarmed: false, maintenance: false, sameRound: false },
       lease: { holder: "self", epoch: 3, taken: false },
       watchdog: { armed: here.some(([, { ha }]) => ha), expiring: false },
-      guests: Object.fromEntries(here.flatMap(([id, { ha }]) => (ha ? [[id, underHa(id, ha(second))]] : []))),
+      guests: Object.fromEntries(
+        here.map(([id, { ha }]) => [
+          id,
+          ha ? underHa(id, ha(second)) : { ...underHa(id, "Stopped"), withoutHa: "Unset", isSettled: true },
+        ]),
+      ),
       bound: here.map(([id, guest], vmid) => ({
         id,
         vmid,
@@ -48,7 +53,7 @@ function boot(guests: Record<string, Played>, at: (second: number) => Partial<Lr
     state = result.state;
     work = {};
     for (const effect of result.effects) {
-      if (effect.type === "report") assert.ok(guests[effect.guest]?.ha, "an answer without a command");
+      if (effect.type === "report") assert.equal(effect.armed, guests[effect.guest]?.ha !== undefined);
       if (effect.type !== "start") continue;
       const { guest, uid } = effect;
       const outcome = guests[guest]?.outcome ?? "Ok";
@@ -99,13 +104,6 @@ describe("a host that has booted", () => {
   it("starts a guest once, also one that ends or fails, and none that came later or has no onBoot", () => {
     const starts = boot({ a: { endsAt: 5 }, b: { outcome: "Failed" }, c: { comesAt: 5 }, d: { onBoot: false } });
     assert.deepEqual(starts, { a: [0], b: [0] });
-  });
-
-  it("starts a guest that a forced Migration brings at once, and again only where that was refused", () => {
-    const starts = (more: Played) => boot({ a: { onBoot: false, migration: "m", comesAt: 297, ...more } }).a;
-    assert.deepEqual(starts({ endsAt: 298 }), [297]);
-    assert.deepEqual(starts({ outcome: "Failed" }), [297]);
-    assert.deepEqual(starts({ outcome: "TryAgain" }), [297, 299]);
   });
 
   it("holds up no recovery and no restart", () => {

@@ -2,16 +2,14 @@
  * The order in which a host starts its guests after it has booted. It is fixed once for each boot, when the host may act for the first time. Guests
  * that come later, as by a recovery, wait for nobody.
  *
- * Guests under HA are only held back here, and started by their commands. Other guests with `onBoot` are started here, once.
+ * Guests are only held back here. Each is started under its command: one with `onBoot` once in its turn, also if that asks for no start.
  */
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { BootGuest, BootOrder, DecidedState, Milliseconds } from "./types.ts";
-import { freeWorkers, mayAct, type World } from "./world.ts";
-
-/** Stands for the uid of a command, in the start of a guest that is not under HA. */
-export const ON_BOOT = "on-boot";
+import { mayAct, type World } from "./world.ts";
 
 /** When no guest of a turn has started for so long, the next turn comes. */
 const PATIENCE: Milliseconds = 120_000;
@@ -37,44 +35,10 @@ export function followBootOrder(world: World): readonly Change[] {
   return now < boot.since ? [] : goOn(boot, world);
 }
 
-/** A forced Migration has its guest started once, whether that works or not. A start that was refused does not count. */
-export function noteServedMigrations({ view, state: { servedMigrations: before = [] } }: World): readonly Change[] {
-  const servedMigrations = (view.bound ?? []).flatMap(({ id, migration, running }) => {
-    if (migration === undefined) return [];
-    const work = named(view.work, id);
-    const isOver = work === undefined ? running === true : work.outcome === "Ok" || work.outcome === "Failed";
-    return isOver || before.includes(migration) ? [migration] : [];
-  });
-  return before.length + servedMigrations.length === 0 ? [] : [{ state: { servedMigrations } }];
-}
-
-/**
- * Starts guests that are not under HA: those of the present turn, and those that a forced Migration has brought. They need no watchdog, because
- * time never lets them start elsewhere.
- */
-export function startWithoutHa(world: World): readonly Change[] {
-  const { view, state } = world;
-  if (!mayAct(world) || state.shutdownPlan !== undefined) return [];
-  const inTurn = (state.boot?.turns[0] ?? []).filter(
-    (id) => boundGuest(id, world)?.onBoot === true && !waitsForItsTurn(id, world),
-  );
-  const forced = (view.bound ?? []).filter(
-    ({ migration }) => migration !== undefined && !state.servedMigrations?.includes(migration),
-  );
-  const ids = [...new Set([...forced.map(({ id }) => id), ...inTurn])]
-    .filter((id) => {
-      const isBusy = named(view.work, id) !== undefined || state.begun.includes(id);
-      return boundGuest(id, world)?.running === false && !isBusy;
-    })
-    .slice(0, freeWorkers(world));
-  if (ids.length === 0) return [];
-  return [
-    {
-      events: ids.map((id) => lrmEvent("start.begin", id, {})),
-      effects: ids.map((guest) => ({ type: "start", guest, uid: ON_BOOT })),
-      state: { begun: [...state.begun, ...ids] },
-    },
-  ];
+/** Whether the guest has `onBoot`, and its turn has come. */
+export function startsWithHost(id: string, world: World): boolean {
+  const isInTurn = world.state.boot?.turns[0]?.includes(id) === true && !waitsForItsTurn(id, world);
+  return isInTurn && boundGuest(id, world)?.onBoot === true && world.state.shutdownPlan === undefined;
 }
 
 /** Guests of one order share a turn. A guest with a delay ends its turn. */
@@ -112,8 +76,13 @@ function goOn(boot: BootOrder, world: World): readonly Change[] {
 function isToStart(id: string, world: World): boolean {
   const guest = boundGuest(id, world);
   if (guest === undefined || hasStarted(id, world)) return false;
-  if (guest.onBoot) return named(world.view.work, id)?.outcome !== "Failed";
-  return !world.view.disarmed && ABOUT_TO_START.has(named(world.view.guests, id)?.state);
+  const { state, withoutHa } = named(world.view.guests, id) ?? {};
+  if (guest.onBoot) {
+    const { outcome = "TryAgain" } = named(world.view.work, id) ?? {};
+    return outcome === "TryAgain" && (state === "Started" || state === "Stopped");
+  }
+  if (withoutHa !== undefined) return !isOnDemand(withoutHa) && ABOUT_TO_START.has(state);
+  return !world.view.disarmed && ABOUT_TO_START.has(state);
 }
 
 /** A guest has a process some time before its start is complete. */

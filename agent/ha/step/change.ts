@@ -1,4 +1,5 @@
 /** A decision of one part of the step, as plain data. It takes effect when the draft takes it. */
+import { named } from "../../../lib/named.ts";
 import type { LrmEffect, LrmEvent, LrmMode, LrmState, Outcome } from "./types.ts";
 import type { World } from "./world.ts";
 
@@ -21,7 +22,8 @@ export type StateFields = {
 
 /** Reports the end of a command to the CRM. */
 export function answer(guest: string, uid: string, outcome: Outcome, { view }: World, message?: string): Change {
-  const { armed } = view.watchdog;
+  // The watchdog may be closed at any time while a guest without HA runs.
+  const armed = view.watchdog.armed && named(view.guests, guest)?.withoutHa === undefined;
   const said = message === undefined ? {} : { message };
   return { ended: { guest, uid, outcome }, effects: [{ type: "report", guest, uid, outcome, armed, ...said }] };
 }

@@ -1,30 +1,42 @@
 /**
  * Carries out the commands of the CRM. Each command is carried out once for its uid. But two states are always kept true: a `Started` guest
- * runs, and a `Stopped` guest does not.
+ * runs, and a `Stopped` guest does not. Without HA, that holds only with the run strategies `Always` and `Halted`.
  */
 
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
-import { waitsForItsTurn } from "./boot.ts";
+import { startsWithHost, waitsForItsTurn } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import { endsGuests, hostGoesDown } from "./shutdown.ts";
 import type { DecidedState, LrmGuestView, Outcome } from "./types.ts";
 import { armedInVain, freeWorkers, mayAct, type World } from "./world.ts";
 
-/** Begins what the commands ask for, as far as it is allowed now. */
+/** Begins what the commands of guests under HA ask for, as far as it is allowed now. */
 export function beginWork(world: World): readonly Change[] {
-  const { view, parameters } = world;
+  const { view } = world;
   const strays = view.sameRound ? [] : view.strays.filter((id) => view.undecided?.includes(id) !== true).sort();
   const changes: Change[] = [{ events: strays.map((id) => lrmEvent("guest.stray", id, {})) }];
-  if (!mayBegin(world)) return changes;
+  return mayBegin(world) ? [...changes, ...obeyAll(true, world)] : changes;
+}
+
+/** The same for the other guests. They need no watchdog, so neither an idle agent nor a disarmed cluster holds them back. */
+export function beginWorkWithoutHa(world: World): readonly Change[] {
+  return mayAct(world) ? obeyAll(false, world) : [];
+}
+
+function obeyAll(underHa: boolean, world: World): readonly Change[] {
+  const { view, parameters } = world;
+  const changes: Change[] = [];
   const running = Object.values(view.work).filter((work) => work.outcome === undefined);
   let free = freeWorkers(world);
   let moves = running.filter((work) => work.action === "move").length;
+  moves += world.effects.filter(({ type }) => type === "move").length;
   const begun = [...world.state.begun];
   for (const id of inOrder(view.guests)) {
     const guest = named(view.guests, id);
     const isBusy = named(view.work, id) !== undefined || begun.includes(id);
-    if (!guest || guest.node !== view.node || isBusy) continue;
+    if (!guest || guest.node !== view.node || isBusy || (guest.withoutHa === undefined) !== underHa) continue;
     if (free === 0) break;
     const change = obey({ id, guest, mayMove: moves < parameters.maxMoves }, world);
     if (change === undefined) continue;
@@ -83,12 +95,17 @@ const COMMANDS: Readonly<Partial<Record<DecidedState, Command>>> = {
 function obey(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   const { state, command, owner, lock, running } = guest;
-  if (state === "Stopped") return running === true ? stop(asked) : undefined;
+  const { withoutHa } = guest;
+  const isAtRest = state === "Started" || state === "Stopped";
+  if (isAtRest && running === false && startsWithHost(id, world)) return start(asked);
+  if (state === "Stopped") return running === true && (withoutHa ?? "Halted") === "Halted" ? stop(asked) : undefined;
+  const isKeptRunning = (withoutHa ?? "Always") === "Always";
+  if (guest.isSettled && !(isKeptRunning && state === "Started")) return undefined;
   const done = named(world.state.done, id);
   const ended = done?.uid === command.uid ? done.outcome : undefined;
   if (state === "Error") return ended === "TryAgain" ? undefined : tellOfError(asked);
   const carryOut = COMMANDS[state];
-  const keepsTrue = state === "Started" && ended === "Ok";
+  const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
     if (world.policy.waitsForBinding && state === "Started") return undefined; // the binding may reach us after the status
@@ -110,14 +127,19 @@ function keepRunning(asked: Case, world: World, ended: Outcome | undefined): Cha
   const { id, guest } = asked;
   const { running, command } = guest;
   const { watchdog } = world.view;
+  const isGuarded = watchdog.armed || guest.withoutHa !== undefined;
   // Systemd would restart it for ever. It counts as crashed when it has stopped.
-  if (running === true && guest.failure !== undefined && guest.lock === undefined) return stop(asked);
+  if (running === true && guest.failure !== undefined && guest.lock === undefined && !isOnDemand(guest.withoutHa))
+    return stop(asked);
   // The answer means that the guest is guarded here. So it is sent only when the watchdog is armed.
-  if (running === true) return ended === undefined && watchdog.armed ? answer(id, command.uid, "Ok", world) : undefined;
+  if (running === true) return ended === undefined && isGuarded ? answer(id, command.uid, "Ok", world) : undefined;
   if (running === "unknown" || world.state.shutdownPlan === "stop" || waitsForItsTurn(id, world)) return undefined;
   // The host is going down. Systemd starts nothing any more, and a failed start would count against the guest.
   if (world.policy.guestsEndWithHost && hostGoesDown(world)) return undefined;
-  if (!watchdog.armed) return refuseUnguarded(id, command.uid, world);
+  return isGuarded ? start(asked) : refuseUnguarded(id, command.uid, world);
+}
+
+function start({ id, guest: { command } }: Case): Change {
   return {
     events: [lrmEvent("start.begin", id, {})],
     effects: [{ type: "start", guest: id, uid: command.uid, ...(command.data && { data: command.data }) }],
@@ -139,7 +161,7 @@ function stopOnce(asked: Case, world: World): Change | undefined {
   const { id, guest } = asked;
   if (guest.running !== false) return stop(asked);
   // Only an answer under an armed watchdog guards the guest. So it is worth waiting for a moment.
-  const mayAnswer = world.view.watchdog.armed || armedInVain(world);
+  const mayAnswer = world.view.watchdog.armed || guest.withoutHa !== undefined || armedInVain(world);
   return mayAnswer ? answer(id, guest.command.uid, "Ok", world) : undefined;
 }
 

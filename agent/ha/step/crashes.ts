@@ -2,6 +2,7 @@
  * Guests that fail after a successful start. Each is started again here up to `maxRestarts` times. Then its start command is answered with
  * `Failed`, and the CRM goes on as after a failed start.
  */
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
@@ -16,7 +17,7 @@ export function countCrashes(world: World): readonly Change[] {
   const changes: Change[] = [];
   const runs: Record<string, LrmRuns> = {};
   for (const [id, guest] of Object.entries(view.guests)) {
-    if (guest.state !== "Started" || guest.node !== view.node) continue;
+    if (guest.state !== "Started" || guest.node !== view.node || isOnDemand(guest.withoutHa)) continue;
     const { uid } = guest.command;
     const known = named(state.runs ?? {}, id);
     const before = known?.uid === uid ? known : { uid, crashes: 0, isOpen: false };

@@ -1,7 +1,7 @@
 /** Handles work that has ended. It is reported to the CRM, or tried again here. */
 
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
-import { ON_BOOT } from "./boot.ts";
 import { answer, type Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { LrmWork, Outcome } from "./types.ts";
@@ -32,9 +32,6 @@ const ENDS: Readonly<Record<LrmWork["action"], (work: Ended, world: World) => Ch
 
 function endStart(work: Ended, world: World): Change {
   const { guest, outcome } = work;
-  // No command waits for an answer.
-  if (work.uid === ON_BOOT && outcome !== "TryAgain")
-    return { events: [lrmEvent(outcome === "Ok" ? "start.ok" : "start.fail", guest, said(work))] };
   if (outcome === "Ok") {
     const events = [lrmEvent("start.ok", guest, said(work))];
     return { events, failedStarts: { guest, count: 0 }, ...answerOf(work, world) };
@@ -46,6 +43,7 @@ function endStart(work: Ended, world: World): Change {
   }
   if (outcome !== "Failed") return answerOf(work, world);
   const failed = lrmEvent("start.fail", guest, said(work));
+  if (isOnDemand(named(world.view.guests, guest)?.withoutHa)) return { events: [failed], ...answerOf(work, world) };
   const count = (named(world.state.startRetries, guest) ?? 0) + 1;
   const allowed = named(world.view.guests, guest)?.maxRestarts ?? 0;
   if (count <= allowed) {

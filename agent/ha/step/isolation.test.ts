@@ -45,6 +45,16 @@ describe("a host without quorum that others have replaced", () => {
     assert.deepEqual(effectsOf({ guests: ended }, first.state, 3000), [{ type: "releaseLease", cause: "isolation" }]);
   });
 
+  it("lets them run if none has a copy elsewhere, and ends no guest without HA", () => {
+    const alone = { ...web, hasNoCopy: true } as const;
+    assert.deepEqual(effectsOf({ guests: { web: alone } }), []);
+    const ended = effectsOf({ guests: { web: alone, db: web, free: { ...web, withoutHa: "Always" } } });
+    assert.deepEqual(
+      ended.map((effect) => effect.type === "handOver" && effect.guest),
+      ["db", "web"],
+    );
+  });
+
   it("is reset when a guest can't be ended", () => {
     const { state } = lrmStep(serving, cutOff, 0, DEFAULT_LRM_PARAMETERS);
     assert.deepEqual(

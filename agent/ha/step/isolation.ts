@@ -7,7 +7,7 @@ import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
 import type { Milliseconds } from "./types.ts";
-import { begunWork, holdsLease, mayRun, runningHere, type World, workRuns } from "./world.ts";
+import { begunWork, guardedWorkRuns, holdsLease, mayRun, runningHere, type World } from "./world.ts";
 
 /** Ending the guests includes the last differences that are sent of their volumes. Whoever still runs after this time is reset with the host. */
 const ENDS_WITHIN: Milliseconds = 120_000;
@@ -31,20 +31,22 @@ export function giveGuestsUp(world: World): readonly Change[] {
     effects: ends.map((guest) => ({ type: "handOver", guest, uid: named(view.guests, guest)?.command.uid ?? "" })),
     state: { isolation: { since, guests: [...guests, ...ends] } },
   };
-  if (ends.length > 0 || workRuns(world)) return [begins];
+  if (ends.length > 0 || guardedWorkRuns(world)) return [begins];
   if (mayRun(world).length === 0) return [begins, { effects: [{ type: "releaseLease", cause: "isolation" }] }];
   if (now - since < ENDS_WITHIN) return [begins];
   const why = `no quorum, and guests could not be ended within ${ENDS_WITHIN / 1000} s`;
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
 }
 
-/** Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. */
+/** Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all, if none has a copy. */
 function mayGiveUp(world: World): boolean {
   const { view, state } = world;
   const stays = Object.values(view.guests).some(
     ({ node, state, running }) =>
       node === view.node && running !== false && (state === "Freeze" || state === "Ignored"),
   );
+  const running = runningHere(view).map((id) => named(view.guests, id));
+  if (state.isolation === undefined && running.length > 0 && running.every((guest) => guest?.hasNoCopy)) return false;
   const isAsked = view.replaced === true && view.storeReadable && !view.disarmed && state.shutdownPlan === undefined;
   return isAsked && holdsLease(world) && !view.watchdog.expiring && !stays;
 }

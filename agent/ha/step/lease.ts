@@ -5,7 +5,7 @@
 import { named } from "../../../lib/named.ts";
 import type { Change } from "./change.ts";
 import { lrmEvent } from "./events.ts";
-import { activeGuests, holdsLease, mayRun, type World, workRuns } from "./world.ts";
+import { activeGuests, guardedWorkRuns, holdsLease, mayRun, type World } from "./world.ts";
 
 export function holdLease(world: World): readonly Change[] {
   const { view, state } = world;
@@ -111,7 +111,7 @@ export function countIdleRounds(world: World): readonly Change[] {
   const { view, state, now, parameters } = world;
   if (!holdsLease(world) || !view.quorate || view.disarmed || state.shutdownPlan !== undefined || !guards(world))
     return [];
-  if (activeGuests(world).length > 0 || workRuns(world)) return [{ state: { idleRounds: 0 } }];
+  if (activeGuests(world).length > 0 || guardedWorkRuns(world)) return [{ state: { idleRounds: 0 } }];
   const isRound = !view.sameRound && now - state.lastRoundAt >= parameters.roundLength;
   return isRound ? [{ state: { idleRounds: state.idleRounds + 1, lastRoundAt: now } }] : [];
 }
@@ -121,7 +121,7 @@ export function letGo(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
   if (!holdsLease(world) || !view.quorate) return undefined;
   if (view.disarmed) {
-    const mayClose = !workRuns(world) && guards(world) && crmKnows(world);
+    const mayClose = !guardedWorkRuns(world) && guards(world) && crmKnows(world);
     return mayClose ? release("disarm", world) : [];
   }
   if (state.shutdownPlan !== undefined || !guards(world) || state.idleRounds <= parameters.idleRounds) return undefined;
@@ -144,7 +144,9 @@ function crmKnows({ view, state, policy }: World): boolean {
   return Object.entries(view.guests).every(([id, guest]) => {
     const answered = named(state.done, id)?.uid === guest.command.uid;
     const unguarded = guest.state === "Freeze" || guest.state === "Error";
-    return guest.node !== view.node || guest.running === false || unguarded || !answered;
+    return (
+      guest.node !== view.node || guest.running === false || guest.withoutHa !== undefined || unguarded || !answered
+    );
   });
 }
 

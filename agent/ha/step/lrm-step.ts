@@ -12,9 +12,9 @@
  */
 
 import { named } from "../../../lib/named.ts";
-import { followBootOrder, noteServedMigrations, startWithoutHa } from "./boot.ts";
+import { followBootOrder } from "./boot.ts";
 import type { Change } from "./change.ts";
-import { beginWork, giveUpMoves } from "./commands.ts";
+import { beginWork, beginWorkWithoutHa, giveUpMoves } from "./commands.ts";
 import { countCrashes } from "./crashes.ts";
 import { Draft } from "./draft.ts";
 import { takeEndedWork } from "./ended-work.ts";
@@ -60,8 +60,7 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   giveGuestsUp,
   followBootOrder,
   (world) => letGo(world) ?? beginWork(world),
-  noteServedMigrations,
-  startWithoutHa,
+  beginWorkWithoutHa,
   shutDown,
   reportMode,
 ];

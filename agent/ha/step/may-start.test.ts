@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ON_BOOT } from "./boot.ts";
 import { type LeaseFact, mayStart, type StartFacts } from "./may-start.ts";
 import { returnWaitsFor } from "./store-return.ts";
 import { runsForCertainOn, type StrayFact } from "./stray.ts";
@@ -37,9 +36,11 @@ describe("a start on the present", () => {
   });
 
   it("with the host is for guests without an HAResource, and has all other checks", () => {
-    const onBoot = { command: ON_BOOT, resource: undefined };
+    const stopped = { state: "Stopped", node: "n1", command: "u1" };
+    const onBoot = { resource: { ...stopped, onBoot: true } };
     assert.equal(refusal(onBoot), "allowed");
-    assert.equal(refusal({ command: ON_BOOT }), "CommandChanged");
+    assert.equal(refusal({ resource: stopped }), "CommandChanged");
+    assert.equal(refusal({ resource: { ...onBoot.resource, state: "Relocate" } }), "CommandChanged");
     assert.equal(refusal({ ...onBoot, object: { ...object, nodeName: "n2" } }), "WrongNode");
     assert.equal(
       refusal({ ...onBoot, leases: [lease("n1"), lease("n2", { guests: new Set(["web"]) })] }),

@@ -2,13 +2,12 @@
  * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with quorum, and then this
  * function decides. If two nodes get this far at the same time, the later one sees the other's Lease.
  */
-import { ON_BOOT } from "./boot.ts";
 import type { Milliseconds } from "./types.ts";
 
 export interface StartFacts {
   readonly guest: string;
   readonly node: string;
-  /** The command that asks for it, or `ON_BOOT`. */
+  /** The command that asks for it. */
   readonly command: string;
   /** This agent's last write to its Lease, made before the other reads. */
   readonly own: {
@@ -49,6 +48,8 @@ export interface ResourceFact {
   readonly state: string;
   readonly node: string;
   readonly command: string;
+  /** The guest has no HAResource, and may start with its host while it is on record as stopped. */
+  readonly onBoot?: boolean;
 }
 
 export type StartVerdict =
@@ -74,9 +75,9 @@ export function mayStart(facts: StartFacts): StartVerdict {
 }
 
 function notAsked({ guest, node, command, resource }: StartFacts): StartVerdict | undefined {
-  if (command === ON_BOOT) return resource && no("CommandChanged", `HAResource "${guest}" decides about its start now`);
-  const asks = resource?.state === "Started" && resource.node === node && resource.command === command;
-  return asks ? undefined : no("CommandChanged", `HAResource "${guest}" no longer asks for this start`);
+  const mayRun = resource?.state === "Started" || (resource?.state === "Stopped" && resource.onBoot === true);
+  const asks = mayRun && resource.node === node && resource.command === command;
+  return asks ? undefined : no("CommandChanged", `the command for "${guest}" no longer asks for this start`);
 }
 
 function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {

@@ -32,7 +32,8 @@ export function planShutdown(world: World): readonly Change[] {
   const { kind, policy } = view.shutdown;
   const chosen = choosePlan(kind, policy);
   const isHost = kind !== "agent-restart";
-  const isDrained = isHost && state.mode === "Maintenance" && activeGuests(world).length === 0;
+  const isDrained =
+    isHost && state.mode === "Maintenance" && activeGuests(world).length + leavingWithoutHa(world) === 0;
   const plan = isDrained ? "already-drained" : chosen;
   const requested = isHost ? [lrmEvent("shutdown.requested", undefined, { policy })] : [];
   const shown = { op: operation(kind, chosen), plan, ...(isDrained ? { policy } : {}) };
@@ -114,7 +115,19 @@ function endHost(plan: ShutdownPlan, world: World): readonly Change[] {
 function waitedFor(plan: ShutdownPlan, world: World): number {
   const { shutdownGivenUp, epoch } = world.state;
   if (plan === "stop" || shutdownGivenUp === true) return 0;
-  return epoch !== undefined || mayRun(world).length > 0 ? activeGuests(world).length : 0;
+  const others = plan === "drain" && epoch !== undefined ? leavingWithoutHa(world) : 0;
+  return others + (epoch !== undefined || mayRun(world).length > 0 ? activeGuests(world).length : 0);
+}
+
+/** How many guests without HA are still to be moved away by the maintenance. */
+function leavingWithoutHa({ view }: World): number {
+  return Object.values(view.guests).filter(({ node, state, withoutHa = "Unset" }) => {
+    return (
+      node === view.node &&
+      withoutHa !== "Unset" &&
+      (state === "Started" || state === "Migrate" || state === "Relocate")
+    );
+  }).length;
 }
 
 /**
@@ -137,10 +150,11 @@ function exitWithHost(keepsLease: boolean, world: World): readonly Change[] {
   return isHeld || neverHeld ? [{ effects: [{ type: "disarmWatchdog", cause: "shutdown" }] }, EXIT] : [EXIT];
 }
 
-/** Each guest gets this once. */
-function stopGuests({ view, state, effects }: World): readonly Change[] {
-  const begun = begunWork({ effects });
-  const ids = runningHere(view).filter(
+/** Each guest gets this once. Those without HA are stopped here too, so that their last changes reach their copies. */
+function stopGuests(world: World): readonly Change[] {
+  const { view, state } = world;
+  const begun = begunWork(world);
+  const ids = runningHere(view, hostGoesDown(world) ? Object.keys(view.guests) : undefined).filter(
     (id) => !state.shutdownStops.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
   );
   if (ids.length === 0) return [];

@@ -2,7 +2,7 @@
  * Input and output of `lrmStep`. The LRM is the HA part of a node's agent. It holds the node's Lease while HA guests may run here, and carries
  * out the commands of the CRM. Everything is plain data. Times are milliseconds of one monotonic clock of the caller.
  */
-import type { ChosenData, DecidedState, HAOutcome as Outcome } from "../../../crds/index.ts";
+import type { ChosenData, DecidedState, HAOutcome as Outcome, WithoutHa } from "../../../crds/index.ts";
 import type { EventKind } from "./event-data.ts";
 import type { LrmPolicy } from "./policy.ts";
 
@@ -13,7 +13,7 @@ export type LrmMode = "Idle" | "Active" | "Lost" | "Maintenance";
 
 export type { DecidedState, HAOutcome as Outcome } from "../../../crds/index.ts";
 
-/** A guest that belongs to this node or moves here: the CRM's record (HAResource.status) and the real state on this host. */
+/** A guest that belongs to this node or moves here: the CRM's record and the real state on this host. */
 export interface LrmGuestView {
   readonly state: DecidedState;
   readonly node: string;
@@ -24,6 +24,12 @@ export interface LrmGuestView {
     readonly stopTimeoutSeconds?: number;
     readonly data?: ChosenData;
   };
+  /** Absent: it is under HA. Any other guest needs no watchdog, and no host is reset because of it. */
+  readonly withoutHa?: WithoutHa;
+  /** Of a guest without HA: its command asks for nothing, or has been answered. */
+  readonly isSettled?: true;
+  /** No other node that may take it has a copy of its data. */
+  readonly hasNoCopy?: true;
   readonly maxRestarts: number;
   /** Work for guests with a higher one begins first. Absent: 0. */
   readonly priority?: number;
@@ -49,10 +55,8 @@ export interface BootGuest {
   readonly order?: number;
   /** From its start to that of the next guest. */
   readonly delay: Milliseconds;
-  /** It starts with its host, and has no HAResource. */
+  /** It runs on demand, and starts with its host. */
   readonly onBoot: boolean;
-  /** It has no HAResource, and the forced Migration with this uid wants it started. */
-  readonly migration?: string;
   readonly running: LrmGuestView["running"];
 }
 
@@ -172,8 +176,6 @@ export interface LrmState {
   readonly boot?: BootOrder;
   /** Guests that were tried in this round. */
   readonly begun: readonly string[];
-  /** Forced Migrations whose guests have had their one start. */
-  readonly servedMigrations?: readonly string[];
   readonly shutdownPlan?: ShutdownPlan;
   /** When the plan was made, and when the CRM could last do its part in it. */
   readonly shutdownSince?: Milliseconds;
@@ -218,7 +220,7 @@ export type LrmEffect =
     }
   /** End the running move of this guest as soon as possible. The guest may be stopped by then. */
   | { readonly type: "giveUpMove"; readonly guest: string }
-  /** Write HAResource.status.result. */
+  /** Write the result of the command. */
   | {
       readonly type: "report";
       readonly guest: string;

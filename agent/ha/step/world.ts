@@ -39,10 +39,14 @@ export function armedInVain({ policy, parameters, state, now }: World): boolean 
 
 const AT_REST = new Set<DecidedState>(["Stopped", "Freeze", "Error", "RequestStart", "Ignored", "Fence", "Recovery"]);
 
-/** Guests that need this agent: here and not at rest, or on their way here. */
+function underHa({ guests }: LrmView): readonly string[] {
+  return Object.keys(guests).filter((id) => named(guests, id)?.withoutHa === undefined);
+}
+
+/** HA guests that need this agent: here and not at rest, or on their way here. */
 export function activeGuests({ view }: World): readonly string[] {
   const { node, guests } = view;
-  return Object.keys(guests).filter((id) => {
+  return underHa(view).filter((id) => {
     const guest = named(guests, id);
     return guest !== undefined && (guest.target === node || (guest.node === node && !AT_REST.has(guest.state)));
   });
@@ -51,15 +55,16 @@ export function activeGuests({ view }: World): readonly string[] {
 /** HA guests that may run here. */
 export function mayRun({ view }: World): readonly string[] {
   const { guests, work, strays } = view;
-  const here = Object.keys(guests).filter(
+  const here = underHa(view).filter(
     (id) => named(guests, id)?.running !== false || named(work, id)?.action === "start",
   );
   return [...here, ...strays];
 }
 
-/** The guests of this node that may have a process here, sorted. */
-export function runningHere({ guests, node }: LrmView): readonly string[] {
-  return Object.keys(guests)
+/** The guests of this node that may have a process here, sorted. @param ids of these [those under HA] */
+export function runningHere(view: LrmView, ids: readonly string[] = underHa(view)): readonly string[] {
+  const { guests, node } = view;
+  return ids
     .filter((id) => {
       const guest = named(guests, id);
       return guest?.node === node && guest.running !== false;
@@ -70,6 +75,13 @@ export function runningHere({ guests, node }: LrmView): readonly string[] {
 /** Includes work that this step has just begun. */
 export function workRuns(world: World): boolean {
   return Object.values(world.view.work).some((work) => work.outcome === undefined) || begunWork(world).length > 0;
+}
+
+/** The same, without the work on guests that have no HA: neither the watchdog nor the Lease waits for that. */
+export function guardedWorkRuns(world: World): boolean {
+  const { work, guests } = world.view;
+  const running = Object.keys(work).filter((id) => named(work, id)?.outcome === undefined);
+  return [...running, ...begunWork(world)].some((id) => named(guests, id)?.withoutHa === undefined);
 }
 
 /** The guests for which this step began work. */

@@ -28,7 +28,7 @@ rules:
     resources: ["*"]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, haresources, replicationjobs]
+    resources: [clusters, clusternodes, guests, haresources, replicationjobs]
     verbs: [update, patch, operate]
   - apiGroups: [quorate.dev]
     resources: [migrations]

@@ -1,11 +1,12 @@
-/** Which guests are under HA, and as which objects. */
+/** Which guests have a record, and as which objects. */
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, Drop } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { GuestRecord, GuestView, LeftBehind } from "./types.ts";
 import type { World } from "./world.ts";
 
-/** Takes guests under HA that have an HAResource and no record yet. */
+/** Gives a record to the guests that have none yet. */
 export function adoptNew(world: World): readonly AnyChange[] {
   const unknown: string[] = [];
   for (const id in world.view.guests) if (world.guests.get(id) === undefined) unknown.push(id);
@@ -27,13 +28,23 @@ export function followObjects(world: World): readonly AnyChange[] {
 
 function followObject(id: string, record: GuestRecord, world: World): readonly AnyChange[] {
   const view = named(world.view.guests, id);
+  if (record.withoutHa && view?.withoutHa === undefined) {
+    const isWanted = view !== undefined && view.requested !== "Ignored";
+    return [{ dropped: id }, ...(isWanted ? adopt(id, view, world.left.get(id)) : [])];
+  }
   if (!view) return guestIsAway(id, record, world) ?? [leaveHa(id, "deleted", leftBehind(record))];
   if (view.requested === "Ignored") return [leaveHa(id, "ignored")];
   // The HAResource was deleted and made anew between two looks. It counts as another guest: its status is empty, and its agent knows no command.
   if (record.uid !== undefined && view.uid !== undefined && record.uid !== view.uid) {
     const left = leftBehind(record);
-    return [drop(id, "deleted", left), ...adopt(id, view, left ?? world.left.get(id))];
+    return [
+      record.withoutHa ? { dropped: id } : drop(id, "deleted", left),
+      ...adopt(id, view, left ?? world.left.get(id)),
+    ];
   }
+  // The run strategy may become Manual at any time. Then the guest stays as it is.
+  if (record.withoutHa && !isOnDemand(view.withoutHa) && record.wish !== view.requested)
+    return [{ guest: id, record: { wish: view.requested === "Started" ? "Started" : "Stopped" } }];
   const { guestUid } = view;
   return guestUid === undefined || guestUid === record.guestUid ? NOTHING : [{ guest: id, record: { guestUid } }];
 }
@@ -71,6 +82,7 @@ function adopt(id: string, view: GuestView, left: LeftBehind | undefined): reado
   const { owner, uid, guestUid } = view;
   const last = view.lastNode ?? (left?.guestUid === guestUid ? undefined : left?.node) ?? owner;
   const objects = { ...(uid === undefined ? {} : { uid }), ...(guestUid === undefined ? {} : { guestUid }) };
+  if (view.withoutHa !== undefined) return [adoptWithoutHa(id, view, objects)];
   const adopted = haEvent("guest.adopt", id, { node: owner });
   if (last === owner || view.running) {
     const state = view.requested === "Started" ? "RequestStart" : "RequestStop";
@@ -78,4 +90,10 @@ function adopt(id: string, view: GuestView, left: LeftBehind | undefined): reado
   }
   const elsewhere = haEvent("guest.bound-elsewhere", id, { node: last, owner });
   return [{ adopted: id, record: { ...objects, node: last, state: "Error" }, events: [adopted, elsewhere] }];
+}
+
+/** The record says what the guest does. The rules then start or stop it only if its run strategy asks for that. */
+function adoptWithoutHa(id: string, view: GuestView, objects: Pick<GuestRecord, "uid" | "guestUid">): AnyChange {
+  const state = view.running ? "Started" : "Stopped";
+  return { adopted: id, record: { ...objects, node: view.owner, state, withoutHa: true, wish: state }, observed: true };
 }

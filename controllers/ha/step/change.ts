@@ -28,6 +28,8 @@ export interface Change extends Said {
   readonly record?: RecordFields;
   /** Its agent gets a new command for the state that it is in. */
   readonly asksAnew?: true;
+  /** The guest is in that state already, so the new command asks for nothing. */
+  readonly observed?: true;
   /** The time-out of a stop command. Absent: the driver's own limit. */
   readonly stopTimeoutSeconds?: number | undefined;
   /** The request that the new command carries out. */
@@ -58,7 +60,9 @@ export interface GuestChange extends Change {
 /** A guest is under HA from now on. */
 export interface Adoption extends Said {
   readonly adopted: string;
-  readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid">;
+  readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "wish" | "withoutHa">;
+  /** See `Change`. */
+  readonly observed?: true;
 }
 
 /** A guest is under HA no longer. */

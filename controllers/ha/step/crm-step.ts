@@ -21,6 +21,7 @@ import { byPriority } from "./priority.ts";
 import { rebalance } from "./rebalance.ts";
 import { takeRequest } from "./requests.ts";
 import { compileRules, type RuleSet } from "./rules.ts";
+import { takeRunRequests } from "./run-requests.ts";
 import { heedStoreWentBack } from "./store-went-back.ts";
 import type {
   CrmParameters,
@@ -73,6 +74,7 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   draft.take(followNodes(draft));
   draft.take(adoptNew(draft));
   draft.take(followObjects(draft));
+  draft.heedWishes();
   draft.recount();
   const wentBack = heedStoreWentBack(draft);
   if (wentBack) draft.take(wentBack);
@@ -96,6 +98,7 @@ function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
 }
 
 function decide(draft: Draft): void {
+  draft.take(takeRunRequests(draft));
   if (!draft.view.sameRound)
     for (const request of draft.view.requests) draft.take(decideOn(request.guest, () => takeRequest(request, draft)));
   const disarm = followDisarm(draft);
@@ -104,7 +107,7 @@ function decide(draft: Draft): void {
     draft.recount();
   }
   if (draft.newRound) draft.take(rebalance(draft));
-  if (!isSuspended(draft)) decideGuests(draft);
+  decideGuests(draft);
   draft.take([{ effects: releaseLeases(draft) }]);
 }
 
@@ -124,6 +127,7 @@ const PASSES = 16;
 function decideGuests(draft: Draft): void {
   for (let pass = 0; pass < PASSES; pass += 1) {
     if (decideEach(draft)) continue;
+    if (isSuspended(draft)) return;
     const fences = fenceNodes(draft);
     draft.take(fences.changes);
     if (fences.cancelled) draft.recount();
@@ -134,7 +138,9 @@ function decideGuests(draft: Draft): void {
 /** @returns whether the state of any guest has changed. */
 function decideEach(draft: Draft): boolean {
   let changed = false;
+  const suspended = isSuspended(draft);
   for (const id of byPriority(draft.guests.ids, draft.view)) {
+    if (suspended && !draft.guests.get(id)?.withoutHa) continue;
     const changes = decideOn(id, () => decideGuest(id, draft));
     if (changes.length === 0) continue;
     const before = draft.guests.get(id)?.state;
@@ -147,7 +153,7 @@ function decideEach(draft: Draft): boolean {
 /** Ends the step: counts the rounds, and forgets nodes that have been gone for long. */
 function resultOf(draft: Draft, before: CrmState, droppedRules: RuleSet["dropped"]): CrmStepResult {
   const { newRound, now, parameters, guests } = draft;
-  const idleRounds = guests.ids.length > 0 ? 0 : before.idleRounds + (newRound ? 1 : 0);
+  const idleRounds = guests.ids.some((id) => !guests.get(id)?.withoutHa) ? 0 : before.idleRounds + (newRound ? 1 : 0);
   const idle = idleRounds > parameters.idleRounds;
   if (idle && before.idleRounds <= parameters.idleRounds)
     draft.take([{ events: [haEvent("role.idle", undefined, { rounds: parameters.idleRounds })] }]);

@@ -41,7 +41,7 @@ function goOn(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 function isUnderWay(id: string, world: World): boolean {
   const record = world.guests.get(id);
   const view = named(world.view.guests, id);
-  if (!record || !view) return false;
+  if (!record || !view || record.withoutHa) return false;
   if (UNDER_WAY.has(record.state)) return true;
   const isStarting = record.state === "Started" && !view.running && !isAnswered(id, record, world);
   return world.policy.disarmHeedsAgents && isStarting && world.placeable.includes(record.node);
@@ -64,7 +64,7 @@ function suspends({ agreed, mode }: DisarmRecord, all: boolean): boolean {
 /** The guest is frozen or left alone, so that its agent can close the watchdog. */
 function letGo(id: string, { mode, agreed }: DisarmRecord, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
-  if (!record) return [];
+  if (!record || record.withoutHa) return [];
   if (mode === "Freeze" && mayFreeze(record, world))
     return [{ guest: id, to: "Freeze", record: { guarded: false }, shown: { cause: "disarm" } }];
   const suspended = mode === "Ignore" && !agreed ? [haEvent("guest.suspended", id, { cause: "disarm" })] : [];
@@ -109,7 +109,7 @@ function arm(disarm: DisarmRecord, world: World): readonly AnyChange[] {
 function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
   const view = named(world.view.guests, id);
-  if (!record || !view || view.owner === record.node) return [];
+  if (!record || !view || record.withoutHa || view.owner === record.node) return [];
   if (world.policy.disarmHeedsAgents && !view.running) return [];
   const { owner } = view;
   const moved = haEvent("guest.relocated-outside", id, { node: record.node, target: owner });

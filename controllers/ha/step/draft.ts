@@ -2,9 +2,10 @@
  * The next state of the CRM while a step makes it. Decisions look at it as a `World` and return changes; `take` is the only place
  * where a change becomes true.
  */
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import { answerOf, guards } from "./answers.ts";
-import { type AnyChange, type Change, recordAfter } from "./change.ts";
+import { type Adoption, type AnyChange, type Change, recordAfter } from "./change.ts";
 import { haEvent } from "./events.ts";
 import { leavingNodes } from "./nodes.ts";
 import type { CrmPolicy } from "./policy.ts";
@@ -29,7 +30,7 @@ import { type ClusterRecords, isLost, type World } from "./world.ts";
 
 export class Draft implements World {
   readonly now: Milliseconds;
-  readonly view: CrmView;
+  view: CrmView;
   readonly parameters: CrmParameters;
   readonly rules: CompiledRules;
   readonly newRound: boolean;
@@ -85,11 +86,22 @@ export class Draft implements World {
       if (change.effects) this.effects.push(...change.effects);
       if (change.refused) this.refused.push(...change.refused);
       if ("guest" in change) this.#changeGuest(change.guest, change);
-      else if ("adopted" in change) this.#adopt(change.adopted, change.record);
+      else if ("adopted" in change) this.#adopt(change);
       else if ("dropped" in change) this.#drop(change.dropped, change.left);
       else if ("node" in change) this.#changeNode(change.node, change.record);
       else if ("cluster" in change) this.cluster = { ...this.cluster, ...change.cluster };
     }
+  }
+
+  /** From here on, the view asks for what the records of guests that run on demand say. */
+  heedWishes(ids: readonly string[] = this.guests.ids): void {
+    const changed = ids.flatMap((id) => {
+      const view = named(this.view.guests, id);
+      const requested = view && isOnDemand(view.withoutHa) && this.guests.get(id)?.wish;
+      return requested && requested !== view.requested ? [[id, { ...view, requested }] as const] : [];
+    });
+    if (changed.length > 0)
+      this.view = { ...this.view, guests: { ...this.view.guests, ...Object.fromEntries(changed) } };
   }
 
   /** Counts anew which guest runs where. Needed when nodes came or went, or when agents got new commands. */
@@ -138,17 +150,18 @@ export class Draft implements World {
     if (to === undefined && fields === undefined && !asksAnew) return;
     const after = recordAfter(old, change, this.now);
     const isCommanded = to !== undefined || asksAnew;
-    const record = isCommanded ? { ...after, command: this.#command(id, after, change) } : after;
+    const record = isCommanded ? { ...after, command: this.#command(id, after, change, old) } : after;
     this.loads.count(id, old, -1);
     this.loads.count(id, record, 1);
     this.guests.set(id, record);
+    if (record.wish !== old.wish) this.heedWishes([id]);
     if (to !== undefined) this.events.push(haEvent("guest.state", id, { from: old.state, to, ...change.shown }));
   }
 
-  #adopt(id: string, known: Pick<GuestRecord, "state" | "node">): void {
+  #adopt({ adopted: id, record: known, observed }: Adoption): void {
     const record = { ...known, since: this.now, triedNodes: [], relocations: 0 };
-    const adopted: GuestRecord = { ...record, command: this.#command(id, record) };
-    this.left.delete(id);
+    const adopted: GuestRecord = { ...record, command: this.#command(id, record, observed && { observed }) };
+    if (!known.withoutHa) this.left.delete(id);
     this.guests.add(id, adopted);
   }
 
@@ -172,14 +185,19 @@ export class Draft implements World {
   /** The only place that makes uids of commands. */
   #command(
     id: string,
-    { state, target }: Pick<GuestRecord, "state" | "target">,
-    { stopTimeoutSeconds, request, data = { newest: true } }: Change = {},
+    { state, target, node, withoutHa }: Pick<GuestRecord, "state" | "target" | "node" | "withoutHa">,
+    { stopTimeoutSeconds, request, observed, data: chosen }: Change = {},
+    old?: GuestRecord,
   ): GuestCommand {
     this.#commandCount += 1;
-    const namesData = state === "Started" && data !== "Any" && named(this.view.guests, id)?.data !== undefined;
+    const found = named(this.view.guests, id)?.data;
+    // Without HA, a guest may start with its host under any command. The consent to a copy holds until it has run from it.
+    const keepsChoice = withoutHa && old?.node === node && named(found ?? {}, node)?.is === "Older";
+    const data = chosen ?? (keepsChoice ? old.command.data : undefined) ?? { newest: true };
+    const namesData = (state === "Started" || (withoutHa && !target)) && data !== "Any" && found !== undefined;
     return {
       uid: `${this.view.incarnation}.${this.#commandCount}`,
-      action: ACTIONS[state] ?? "None",
+      action: (observed ? undefined : ACTIONS[state]) ?? "None",
       ...(target === undefined ? {} : { target }),
       ...(stopTimeoutSeconds === undefined ? {} : { stopTimeoutSeconds }),
       ...(request === undefined ? {} : { request }),

@@ -16,6 +16,20 @@ import { leaveMaintainedNode, recover } from "./recovery.ts";
 import { obeyRequest } from "./requests.ts";
 import type { DecidedState, Outcome } from "./types.ts";
 import { giveUpBoundElsewhere, waitWhileElsewhere, waitWhileOnlyElsewhere } from "./whereabouts.ts";
+import {
+  afterBackoff,
+  followBinding,
+  ifMovable,
+  moveForMaintenance,
+  noticeEnd,
+  noticeStart,
+  restAfterFailure,
+  startEndedWithoutHa,
+  takeByForce,
+  unlessItRuns,
+  waitWhileUnheard,
+  whileStarting,
+} from "./without-ha.ts";
 import { isDraining, isOnline, type World } from "./world.ts";
 
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
@@ -57,6 +71,40 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Ignored: [],
 };
 
+/** The same states for a guest without an HAResource. It is never in `Fence` or `Freeze`, and does not stay in `Error`. */
+const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
+  ...RULES,
+  RequestStart: [waitWhileElsewhere, start],
+  Started: [
+    takeByForce,
+    followBinding,
+    waitForNode,
+    onAnswer(startEndedWithoutHa),
+    noticeEnd,
+    obeyRequest,
+    stopUnwanted,
+    whileStarting(waitWhileOnlyElsewhere),
+    stayWhileDisarmed,
+    ifMovable(markHome),
+    ifMovable(moveForMaintenance),
+  ],
+  RequestStop: [takeByForce, followBinding, waitForNode, onAnswer(stopEnded)],
+  Stopped: [
+    takeByForce,
+    followBinding,
+    whileOnline(noticeStart),
+    whileOnline(obeyRequest),
+    afterBackoff(startAgain),
+    stayWhileDisarmed,
+    unlessItRuns(whileOnline(returnToData)),
+    ifMovable(whileOnline(leaveWithoutRunning)),
+  ],
+  Recovery: [waitWhileUnheard, recover],
+  Migrate: [takeByForce, ...RULES.Migrate],
+  Relocate: [takeByForce, ...RULES.Relocate],
+  Error: [restAfterFailure],
+};
+
 const NOTHING: readonly GuestChange[] = [];
 
 /** @returns what becomes of the guest now, in order. A guest that is not in the view is left as it is. */
@@ -66,7 +114,7 @@ export function decideGuest(id: string, world: World): readonly GuestChange[] {
   if (!found || !view) return NOTHING;
   let guest: Case = { id, record: found, view };
   let changes: GuestChange[] | undefined;
-  for (const rule of RULES[found.state]) {
+  for (const rule of (found.withoutHa ? RULES_WITHOUT_HA : RULES)[found.state]) {
     const change = rule(guest, world);
     if (change === undefined) continue;
     changes ??= [];

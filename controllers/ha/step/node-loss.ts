@@ -14,6 +14,7 @@ import { isLost, isOnline, type World } from "./world.ts";
 export function fenceWithNode(guest: Case, world: World): Change | undefined {
   const { record } = guest;
   if (!isLost(world, record.node)) return undefined;
+  if (record.withoutHa) return WAIT;
   if (!isGuarded(guest, world)) return waitForProof(guest, world);
   // A live move may have ended without anybody hearing of it.
   const mayHaveArrived = world.policy.liveMoveMayHaveArrived && record.state === "Migrate";

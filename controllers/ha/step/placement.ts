@@ -194,10 +194,10 @@ export function spreadOut(id: string, candidates: readonly string[], world: Worl
   return nodes;
 }
 
-/** The nodes on which the guest counts: its node, then its target while it moves. None while it has no place. */
+/** The nodes on which the guest counts: its node, then its target while it moves. None while it has no place. A guest without HA is in nobody's way. */
 export function placesOf(id: string, world: World): readonly string[] {
   const record = world.guests.get(id);
-  return record ? countedNodes(record) : [];
+  return record && !record.withoutHa ? countedNodes(record) : [];
 }
 
 function mayFailBack(id: string, world: World): boolean {

@@ -49,7 +49,7 @@ export function rebalance(world: World): readonly AnyChange[] {
 function isAnyMoving({ guests }: World): boolean {
   return guests.ids.some((id) => {
     const record = guests.get(id);
-    return record !== undefined && (MOVING.has(record.state) || record.queued?.op === "move");
+    return record !== undefined && !record.withoutHa && (MOVING.has(record.state) || record.queued?.op === "move");
   });
 }
 
@@ -119,7 +119,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
 /** The guests that move as one, if `id` is the first of them and all run on its node. */
 function unitOf(id: string, world: World): readonly string[] | undefined {
   const unit = [id, ...(world.rules.together.get(id) ?? [])]
-    .filter((member) => world.guests.get(member) !== undefined)
+    .filter((member) => world.guests.get(member) !== undefined && !world.guests.get(member)?.withoutHa)
     .sort();
   const node = world.guests.get(id)?.node;
   const whole = unit.every((member) => {

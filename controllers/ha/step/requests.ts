@@ -43,7 +43,7 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
   const { id: _id, ...along } = request; // the request is answered by the guest it names, not by its partners
   for (const partner of world.rules.together.get(guest) ?? []) {
     const record = world.guests.get(partner);
-    if (!record || (record.node === target && record.target === undefined)) continue;
+    if (!record || record.withoutHa || (record.node === target && record.target === undefined)) continue;
     const extended = haEvent("command.extended", partner, { ...shown, because: guest });
     changes.push({ guest: partner, events: [extended], record: { queued: { ...along, guest: partner } } });
   }
@@ -72,7 +72,7 @@ interface Obstacle {
 
 function obstacleTo({ guest, target }: MoveRequest, world: World): Obstacle | undefined {
   if (!isOnline(world, target)) return { reason: "target-not-online" };
-  if (!canGuard(world, target))
+  if (!canGuard(world, target) && !world.guests.get(guest)?.withoutHa)
     return { reason: "watchdog-unavailable", because: named(world.view.nodes, target)?.watchdogProblem };
   const data = dataOn(guest, target, world);
   if (data?.is === "NoStorage" || data?.is === "StorageFailed")

@@ -3,6 +3,7 @@
  * started, moved or recovered until every node has said what runs on it, or can no longer run anything. Then the records follow what really
  * runs.
  */
+import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
@@ -105,6 +106,12 @@ function believe(guest: string, world: World): GuestChange {
   const record = world.guests.get(guest);
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
+  if (record !== undefined && view !== undefined && isOnDemand(view.withoutHa)) {
+    // A command from the backup is not carried out. The record says what the guest does.
+    const on = node !== undefined && others.length === 0 ? node : view.owner;
+    const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
+    return { guest, to, observed: true, record: { node: on, wish: to }, ...(on !== view.owner && { bind: on }) };
+  }
   if (record === undefined || view === undefined || node === undefined) return asked;
   if (others.length > 0) {
     const events = [haEvent("guest.runs-twice", guest, { nodes: [node, ...others].join(", ") })];

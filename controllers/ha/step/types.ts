@@ -2,10 +2,10 @@
  * The vocabulary of HA decisions: what `crmStep` is given and what it gives back. Everything here is plain data (records,
  * arrays, strings, numbers), so that a shell can rebuild it from objects and a test can write it down.
  *
- * A guest here is one under HA. It has the name of its HAResource. A node has the name of its ClusterNode. All times are milliseconds of one
+ * A guest has the name of its Guest and of its HAResource, if it has one. A node has the name of its ClusterNode. All times are milliseconds of one
  * monotonic clock of the caller; nothing here ever reads a wall clock.
  */
-import type { ChosenData, NodeData } from "../../../crds/index.ts";
+import type { ChosenData, NodeData, RunRequest, WithoutHa } from "../../../crds/index.ts";
 import type { DropReason } from "./drop-reasons.ts";
 import type { EventData, EventKind } from "./event-data.ts";
 import type { CrmPolicy } from "./policy.ts";
@@ -74,7 +74,7 @@ export interface RefusedRequest {
   readonly because?: string;
 }
 
-/** The CRM's record of a guest. Survives a restart in HAResource.status, except what is volatile. */
+/** The CRM's record of a guest. Survives a restart in HAResource.status or Guest.status.lifecycle, except what is volatile. */
 export interface GuestRecord {
   readonly state: DecidedState;
   /** Where the guest belongs (and runs, when it does). */
@@ -98,6 +98,14 @@ export interface GuestRecord {
    * answer to the current command that was given under an armed watchdog counts as well, and no other answer does.
    */
   readonly guarded?: boolean;
+  /** Of a guest without HA: whether it is to run. If it runs on demand, this replaces `GuestView.requested`, which may lag. */
+  readonly wish?: "Started" | "Stopped";
+  /** The last `GuestView.request` that was taken. */
+  readonly requestId?: string;
+  /** Volatile: how many starts of a guest without HA failed in a row, and the earliest time for the next one. */
+  readonly startBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
+  /** Volatile: it has no HAResource. */
+  readonly withoutHa?: true;
   /** Volatile: the uids of its HAResource, and of the Guest that it was last seen with. */
   readonly uid?: string;
   readonly guestUid?: string;
@@ -221,6 +229,9 @@ export interface NodeView {
 
 export interface GuestView {
   readonly requested: RequestedState;
+  /** Absent: it is under HA. */
+  readonly withoutHa?: WithoutHa;
+  readonly request?: RunRequest;
   /** Where the guest's binding says it is (Guest.status.nodeName). */
   readonly owner: string;
   /** The uids of its HAResource and its Guest. Another uid means a new object of the same name. Absent: not known. */
@@ -338,7 +349,7 @@ export interface CrmView {
 
 /** Effects of a step, in the order in which they must be applied. */
 export type CrmEffect =
-  /** Write HAResource.status. Must be durable before any later effect of the same guest is applied. */
+  /** Write the record. Must be durable before any later effect of the same guest is applied. */
   | { readonly type: "setResource"; readonly guest: string; readonly record: GuestRecord }
   | { readonly type: "dropGuest"; readonly guest: string; readonly reason: "deleted" | "ignored" }
   | { readonly type: "setNode"; readonly node: string; readonly record: NodeRecord }
@@ -350,7 +361,16 @@ export type CrmEffect =
   /** Use the fence devices of the node; their confirmation comes back through the gate. */
   | { readonly type: "fenceHardware"; readonly node: string }
   /** Bind the guest to the node (Guest.status.nodeName). Only after the fence, or after a move that its source reported done. */
-  | { readonly type: "setNodeOwner"; readonly guest: string; readonly node: string; readonly from: string }
+  | {
+      readonly type: "setNodeOwner";
+      readonly guest: string;
+      readonly node: string;
+      readonly from: string;
+      /** A guest without HA is to start there. */
+      readonly starts?: true;
+      /** A guest without HA is taken from a host that is confirmed off. That holds only while its Lease is as in the view. */
+      readonly forced?: true;
+    }
   | { readonly type: "removeLock"; readonly guest: string; readonly lock: string }
   | { readonly type: "setDisarm"; readonly disarm: DisarmRecord | undefined }
   /** Write the condition StoreWentBack of the Cluster. When it begins, everything is read anew before the next step. */

@@ -49,9 +49,9 @@ spec:
     - name: foreign
       expression: >-
         {'clusternodes': ['observedGeneration', 'state', 'lastTransitionTime', 'nodeId', 'votes', 'links', 'fence'],
-        'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid'],
+        'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid', 'lifecycle'],
         'guestimages': ['observedGeneration', 'digest', 'summary', 'conditions'],
-        'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'attempts', 'lastFailover', 'conditions'],
+        'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'requestId', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
         'migrations': ['sourceNodeName', 'observedGeneration']}
     - name: ours

@@ -56,6 +56,11 @@ spec:
           jsonPath: .status.kind
           priority: 1
           description: Machine, Container or Service.
+        - name: RunStrategy
+          type: string
+          jsonPath: .spec.runStrategy
+          priority: 1
+          description: Whether it runs while it has no HAResource.
         - name: OnBoot
           type: boolean
           jsonPath: .spec.onBoot
@@ -74,9 +79,9 @@ spec:
           title: Guest
           type: object
           description: >-
-            A virtual machine or a service that runs on one of the hosts. It is started when it is under HA: by an HAResource of the same name, or an
-            HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to other hosts. Notes are the annotation
-            quorate.dev/notes.
+            A virtual machine or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless it is under HA: by an HAResource of
+            the same name, or an HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to other hosts. Notes are the
+            annotation quorate.dev/notes.
           required:
             - spec
           x-kubernetes-validations:
@@ -191,12 +196,23 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                       message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
+                runStrategy:
+                  title: RunStrategy
+                  type: string
+                  enum:
+                    - Always
+                    - Halted
+                    - Manual
+                  description: >-
+                    Whether a guest without an HAResource runs. Always: it is kept running on its node. Halted: it is kept stopped. Manual: it is
+                    started and stopped on demand, by kubectl quorate start and stop. With any of these, maintenance moves it while it runs. Default:
+                    none, which is Manual, except that maintenance leaves it where it is.
                 onBoot:
                   type: boolean
                   default: false
                   description: >-
                     Start the guest once after each boot of its node, when that is quorate. Default false. Without effect on a guest that has an
-                    HAResource: that says whether it runs.
+                    HAResource, or the runStrategy Always or Halted.
                 startOrder:
                   type: integer
                   format: int32
@@ -862,12 +878,180 @@ spec:
                   description: >-
                     The node that owns the guest: only its agent starts it. Written by the controllers, when they place the guest and when they move
                     it. Absent while it has no node; the condition Ready says why.
+                lifecycle:
+                  title: GuestLifecycle
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  required:
+                    - state
+                    - nodeName
+                    - command
+                  description: What the controllers do with a guest that has no HAResource. Absent while it has one, and before anything was asked of it.
+                  properties:
+                    state:
+                      title: HAState
+                      type: string
+                      enum:
+                        - Queued
+                        - RequestStart
+                        - RequestStartBalance
+                        - Starting
+                        - Started
+                        - RequestStop
+                        - Stopping
+                        - Stopped
+                        - Fence
+                        - Recovery
+                        - Freeze
+                        - Migrate
+                        - Relocate
+                        - Error
+                        - Ignored
+                        - Disabled
+                      description: As status.state of an HAResource.
+                    requestedState:
+                      type: string
+                      enum:
+                        - Started
+                        - Stopped
+                      description: Whether the guest is to run after the current command, such as a move.
+                    nodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node that the command is for.
+                    targetNodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node it is moving to.
+                    homeNodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node it left because of maintenance and goes back to when that ends.
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                      description: Since when it has this state.
+                    requestId:
+                      type: string
+                      maxLength: 80
+                      description: The last value of the Guest's annotation quorate.dev/request that was accepted.
+                    command:
+                      title: HACommand
+                      type: object
+                      required:
+                        - uid
+                        - action
+                      description: The command for the agent of its node. It is carried out once.
+                      properties:
+                        uid:
+                          type: string
+                          maxLength: 127
+                          description: Identity of the command; the result echoes it.
+                        action:
+                          title: HAAction
+                          type: string
+                          enum:
+                            - None
+                            - Start
+                            - Stop
+                            - Migrate
+                            - Relocate
+                            - Freeze
+                            - Error
+                          description: 'What to do. None and Freeze: leave it. Error: leave it, it was given up.'
+                        targetNodeName:
+                          type: string
+                          maxLength: 63
+                          description: Where to move it.
+                        timeoutSeconds:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: Seconds to stop it in; 0 switches it off at once.
+                        migrationUid:
+                          type: string
+                          maxLength: 63
+                          description: 'The metadata.uid of the Migration that it carries out. Absent: HA decided it itself.'
+                        data:
+                          title: ChosenData
+                          type: object
+                          x-kubernetes-map-type: atomic
+                          description: The data that a start was chosen for. The agent refuses older ones. Absent if the guest has no local disks.
+                          properties:
+                            newest:
+                              type: boolean
+                              description: Nothing that the guest wrote may be missing.
+                            run:
+                              type: integer
+                              format: int64
+                              description: The run of the chosen copy, as the DiskInventory reports it.
+                            sequence:
+                              type: integer
+                              format: int64
+                              description: Its position in that run.
+                            final:
+                              type: boolean
+                              description: It has everything that this run wrote.
+                            dataTime:
+                              type: string
+                              format: date-time
+                              description: It has everything that the guest wrote until this time.
+                commandResult:
+                  title: HAResult
+                  type: object
+                  required:
+                    - uid
+                    - outcome
+                  description: The result of the command in status.lifecycle. Written by the agent.
+                  properties:
+                    uid:
+                      type: string
+                      maxLength: 127
+                      description: The command it answers.
+                    nodeName:
+                      type: string
+                      maxLength: 63
+                      description: The node whose agent answers. Only the answer of the node that got the command counts.
+                    armed:
+                      type: boolean
+                      description: The watchdog of that node was armed when its agent answered. Only then is the guest guarded.
+                    outcome:
+                      title: HAOutcome
+                      type: string
+                      enum:
+                        - Ok
+                        - Failed
+                        - WrongNode
+                        - TryAgain
+                        - Locked
+                        - AlreadyRunning
+                        - WrongData
+                      description: >-
+                        Ok: done. Failed: not done, see message. WrongNode: the guest does not belong to this node. TryAgain: not now. Locked:
+                        something else holds the guest. AlreadyRunning: it was to be started on another node and runs on this one, so it stays here.
+                        WrongData: this node lacks the chosen data, so the guest is placed again.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: The last lines of what failed.
+                    exitCode:
+                      type: integer
+                      format: int32
+                      description: Exit status of the command that failed.
+                    restarts:
+                      type: integer
+                      format: int32
+                      description: Starts that failed on this node since the last success.
+                    completionTime:
+                      type: string
+                      format: date-time
+                      description: When it was done.
                 migrationUid:
                   type: string
                   maxLength: 64
                   description: >-
-                    The forced Migration that gave this guest, which is not under HA, to its node. The agent there starts it once. Written by the
-                    controllers, and removed when that Migration ends.
+                    The Migration that gave this guest, which is not under HA, to its node, where it is started once. Written by the controllers, and
+                    removed when that Migration ends.
                 vmid:
                   type: integer
                   format: int32

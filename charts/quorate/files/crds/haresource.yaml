@@ -248,6 +248,10 @@ spec:
                   type: string
                   maxLength: 1024
                   description: What it waits for, or what is wrong and what to do.
+                requestId:
+                  type: string
+                  maxLength: 80
+                  description: The last value of the Guest's annotation quorate.dev/request that was accepted.
                 command:
                   title: HACommand
                   type: object

@@ -1,0 +1,31 @@
+/** What the CRM writes into a Guest about its lifecycle. Pure. */
+import { GUESTS, type Guest, MANAGERS, parseRequest, REQUEST_ANNOTATION } from "../../crds/index.ts";
+import { applyStatus, identityOf, patch, type Write } from "../../kube/index.ts";
+import type { ClusterObjects } from "./objects.ts";
+import { recordStatus } from "./records.ts";
+import type { GuestRecord } from "./step/index.ts";
+
+/** The record of a guest without an HAResource. */
+export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string): Write {
+  const requested = record.wish && { requestedState: record.wish };
+  const lifecycle = { ...recordStatus(record, guest.status?.lifecycle, wall), ...requested };
+  return applyStatus(GUESTS, { metadata: identityOf(guest), status: { lifecycle } }, MANAGERS.haLifecycle);
+}
+
+/** Removes requests that are on record, and records that an HAResource has replaced: they must not count again when that is deleted. */
+export function spentLifecycles({ guests, resources }: ClusterObjects): Write[] {
+  const underHa = new Map(resources.map((resource) => [resource.metadata.name, resource]));
+  return guests.flatMap((guest) => {
+    const { metadata, status } = guest;
+    const { uid, resourceVersion } = metadata;
+    const resource = underHa.get(metadata.name);
+    const request = parseRequest(guest)?.id;
+    if (request !== undefined && [resource?.status?.requestId, status?.lifecycle?.requestId].includes(request)) {
+      const taken = { metadata: { uid, resourceVersion, annotations: { [REQUEST_ANNOTATION]: null } } };
+      return [patch(GUESTS, metadata, taken, MANAGERS.haLifecycle)];
+    }
+    if (resource === undefined || status?.lifecycle === undefined) return [];
+    const replaced = { metadata: { uid }, status: { lifecycle: null } };
+    return [patch(GUESTS, metadata, replaced, MANAGERS.haLifecycle, "status")];
+  });
+}

@@ -1,0 +1,39 @@
+/** Requests to start, stop or restart a guest. Each is taken once, and its id goes on record with the command that carries it out. */
+import { isOnDemand, type RunRequest } from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
+import type { Change, GuestChange } from "./change.ts";
+import type { Case } from "./guest-case.ts";
+import type { DecidedState } from "./types.ts";
+import { isOnline, type World } from "./world.ts";
+
+export function takeRunRequests(world: World): readonly GuestChange[] {
+  return world.guests.ids.flatMap((id) => {
+    const view = named(world.view.guests, id);
+    const record = view?.request && world.guests.get(id);
+    if (!view?.request || !record || view.request.id === record.requestId) return [];
+    const change = carryOut(view.request.action, { id, record, view }, world);
+    return change ? [{ guest: id, ...change, record: { ...change.record, requestId: view.request.id } }] : [];
+  });
+}
+
+/** The guest may run on through these states, so a restart waits for their end. */
+const UNSETTLED = new Set<DecidedState>(["RequestStart", "RequestStartBalance", "Migrate", "Relocate", "Freeze"]);
+
+/** @returns undefined: not yet */
+function carryOut(action: RunRequest["action"], { record, view }: Case, world: World): Change | undefined {
+  const { state, node } = record;
+  const onDemand = isOnDemand(view.withoutHa);
+  const stop = { to: "RequestStop", stopTimeoutSeconds: view.stopTimeoutSeconds } as const;
+  const wanted: Change = {
+    record: { startBackoff: undefined, ...(onDemand && { wish: action === "Stop" ? "Stopped" : "Started" }) },
+  };
+  // The record of a guest that runs on demand may be a moment behind, so its agent gets a command in any case.
+  const isAtRest = state === "Started" || (onDemand && state === "Stopped");
+  if (action === "Restart") {
+    const isDisarmed = world.cluster.disarm !== undefined && view.withoutHa === undefined;
+    if (UNSETTLED.has(state) || (isAtRest && (isDisarmed || !isOnline(world, node)))) return undefined;
+    return isAtRest ? { ...wanted, ...stop } : wanted;
+  }
+  if (!onDemand || !isAtRest) return wanted;
+  return action === "Stop" ? { ...wanted, ...stop } : { ...wanted, to: "RequestStart", shown: { node } };
+}

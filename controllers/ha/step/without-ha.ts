@@ -1,0 +1,105 @@
+/**
+ * Rules for guests without an HAResource. No watchdog guards them, so time never lets them leave a lost node. They have no failure policy and no
+ * failback. One that runs on demand is never kept running or stopped: its record follows what its agent reports.
+ */
+import { isOnDemand } from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
+import { isDone } from "./answers.ts";
+import { type Change, WAIT } from "./change.ts";
+import { hasNewest } from "./data.ts";
+import { placeAgain } from "./data-rules.ts";
+import type { Case, Rule } from "./guest-case.ts";
+import { moveWhereItBelongs } from "./moves.ts";
+import { recover } from "./recovery.ts";
+import type { GuestRecord, Outcome } from "./types.ts";
+import type { World } from "./world.ts";
+
+/** After a stop, the reports of the agent show it within this time. */
+const STOP_GRACE = 10_000;
+
+/** A person has confirmed that its host is off, and has chosen the next one. If that may not have the guest, nothing changes. */
+export function takeByForce(guest: Case, world: World): Change | undefined {
+  if (guest.view.forcedTo === undefined) return undefined;
+  const wish = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
+  const change = recover({ ...guest, view: { ...guest.view, requested: wish } }, world);
+  if (change?.bind === undefined) return WAIT;
+  return { ...change, record: { ...change.record, wish, guarded: false, home: undefined } };
+}
+
+/** Its agent has refused the start. While that agent is not heard, somebody may have started the guest by hand. */
+export function waitWhileUnheard({ record, view }: Case, world: World): Change | undefined {
+  const { member, agentAlive } = named(world.view.nodes, record.node) ?? {};
+  return (member && agentAlive) || view.forcedTo !== undefined ? undefined : WAIT;
+}
+
+/** The binding is written before the record. So a Guest that shows this record with another binding was bound by hand. */
+export function followBinding({ record, view }: Case): Change | undefined {
+  const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
+  if (view.owner === record.node || !isShown) return undefined;
+  return { to: "Stopped", record: { node: view.owner, wish: "Stopped", home: undefined } };
+}
+
+/** It was started by hand, or with its host. The record says so, because a move starts the guest again only if it ran. */
+export function noticeStart({ record, view }: Case, world: World): Change | undefined {
+  if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
+  if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
+  return { to: "Started", record: { wish: "Started" }, observed: true, shown: { node: record.node } };
+}
+
+/** It was shut down from inside, has failed, or ended with its host. */
+export function noticeEnd({ record, view }: Case, world: World): Change | undefined {
+  const isReported = named(world.view.nodes, record.node)?.guests !== undefined;
+  if (!isOnDemand(view.withoutHa) || isStarting(record) || !isReported) return undefined;
+  if (view.running || isListed({ record, view })) return undefined;
+  return { to: "Stopped", record: { wish: "Stopped" } };
+}
+
+function isListed({ record, view }: Pick<Case, "record" | "view">): boolean {
+  return view.runsOn?.includes(record.node) === true;
+}
+
+function isStarting(record: GuestRecord): boolean {
+  return record.command.action === "Start" && !isDone(record);
+}
+
+/** Applies the rule only while a start is asked for. */
+export function whileStarting(rule: Rule): Rule {
+  return (guest, world) => (isStarting(guest.record) ? rule(guest, world) : undefined);
+}
+
+export function startEndedWithoutHa(outcome: Outcome, guest: Case, world: World): Change | undefined {
+  const { id, record } = guest;
+  if (outcome === "WrongData" && !hasNewest(id, record.node, world)) return placeAgain(guest);
+  if (outcome === "WrongData" || outcome === "Failed" || outcome === "WrongNode") return restAfterFailure(guest, world);
+  return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, goesOn: true } : undefined;
+}
+
+/** Nothing is given up for good. `Always` starts again after a pause that doubles with each failure, up to 32 times the first. */
+export function restAfterFailure({ record, view }: Case, { now, parameters }: World): Change {
+  const failures = (record.startBackoff?.failures ?? 0) + 1;
+  const notBefore = now + parameters.moveRetryDelay * 2 ** Math.min(failures - 1, 5);
+  const startBackoff = view.withoutHa === "Always" ? { failures, notBefore } : undefined;
+  return { to: "Stopped", record: { wish: "Stopped", startBackoff } };
+}
+
+/** Applies the rule only after the pause that follows a failed start. */
+export function afterBackoff(rule: Rule): Rule {
+  return (guest, world) => (world.now < (guest.record.startBackoff?.notBefore ?? 0) ? undefined : rule(guest, world));
+}
+
+/** Without a run strategy, the guest is moved only when a person asks for it. */
+export function ifMovable(rule: Rule): Rule {
+  return (guest, world) => (guest.view.withoutHa === "Unset" ? undefined : rule(guest, world));
+}
+
+/** It leaves a node that takes no guests, and returns to it. */
+export function moveForMaintenance(guest: Case, world: World): Change | undefined {
+  const { node, home } = guest.record;
+  const hasCause = !world.placeable.includes(node) || (home !== undefined && world.placeable.includes(home));
+  return hasCause ? moveWhereItBelongs(guest, world) : undefined;
+}
+
+/** Applies the rule only to a guest that has a process on no node. */
+export function unlessItRuns(rule: Rule): Rule {
+  return (guest, world) => (guest.view.runsOn === undefined ? rule(guest, world) : undefined);
+}
