@@ -11,7 +11,7 @@ import {
   type NodeData,
   type StorageReport,
 } from "../../crds/index.ts";
-import { applyStatus, executeApply, rfc3339, WatchCache } from "../../kube/index.ts";
+import { applyStatus, executeApply, gauge, rfc3339, WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { NodeAgentOptions } from "../options.ts";
@@ -34,7 +34,14 @@ export interface InventoryOptions extends Pick<NodeAgentOptions, "node" | "names
 const ADVANCE_MS = 60_000;
 /** For so long after a change of the members, HA may be about to choose a copy. */
 const ALERT_MS = 60_000;
+const REMOVE_AGAIN_MS = 5_000;
 const MOST_DISKS = 4096;
+
+const storageAvailable = gauge(
+  "quorate_storage_available",
+  "1 for each local storage that guests can use; 0 when it has been missing, suspended or full for a minute.",
+  ["namespace", "storage"],
+);
 
 /** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
 export class Inventory {
@@ -46,6 +53,7 @@ export class Inventory {
   readonly #advanced = new Set<number>();
   #isUrgent = true;
   #reportedAt = -Infinity;
+  #removeAt = -Infinity;
   #members = { count: 0, since: -Infinity };
   #written: DiskInventory | undefined;
   #disks: readonly DiskReport[] = [];
@@ -86,7 +94,12 @@ export class Inventory {
     const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
     const isLost = this.#object.synced && this.#stored()?.status === undefined;
     if (this.#isUrgent || isLate || isLost || this.#local().some(({ sight }) => sight.isCheckDue)) await this.#report();
-    await removeDisks(this.#stored()?.spec.remove ?? [], this.#disks, this.#options);
+    const wishes = this.#stored()?.spec.remove ?? [];
+    if (wishes.length === 0 || now < this.#removeAt) return;
+    // A command on a failed pool could hold up the reports.
+    const reachable = this.#disks.filter(({ storageName }) => this.#sights.get(storageName)?.isWell);
+    this.#removeAt = now + REMOVE_AGAIN_MS;
+    await removeDisks(wishes, reachable, this.#options);
   }
 
   /** Reports all changes so far. If the API server is away, `look` does that later. */
@@ -121,7 +134,7 @@ export class Inventory {
   #changed({ storage, vmid, snapshots }: StorageChange): void {
     this.#sights.get(storage)?.changed(vmid);
     if (vmid === undefined || snapshots === undefined) {
-      this.#sights.get(storage)?.changed();
+      this.#sights.get(storage)?.branchesChanged();
       this.#isUrgent = true;
       return;
     }
@@ -158,7 +171,14 @@ export class Inventory {
       this.#sights.set(name, sight);
       return [{ name, driver, sight }];
     });
-    for (const name of this.#sights.keys()) if (!local.some((each) => each.name === name)) this.#sights.delete(name);
+    for (const [storage, { state }] of this.#sights) {
+      const labels = { namespace: this.#options.namespace, storage };
+      if (local.some(({ name }) => name === storage)) storageAvailable.set(labels, state === "Available" ? 1 : 0);
+      else {
+        this.#sights.delete(storage);
+        storageAvailable.remove(labels);
+      }
+    }
     return local;
   }
 

@@ -2,7 +2,7 @@
 import type { DiskReport, StorageState } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
-import type { StorageDriver, VolumeState } from "../storage/index.ts";
+import type { FoundVolume, StorageDriver, VolumeState } from "../storage/index.ts";
 
 /** A pool may be imported a while after the boot, or be full for a moment. Guests leave it only after this. */
 const FAILS_AFTER_MS = 60_000;
@@ -21,6 +21,7 @@ export class StorageSight {
   readonly #clock: Clock;
   /** Vmids whose volumes have changed, or all. */
   #stale: Set<number> | "All" = "All";
+  #areBranchesStale = true;
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   #checkedAt = -Infinity;
@@ -51,6 +52,10 @@ export class StorageSight {
   changed(vmid?: number): void {
     if (vmid === undefined) this.#stale = "All";
     else if (this.#stale !== "All") this.#stale.add(vmid);
+  }
+
+  branchesChanged(): void {
+    this.#areBranchesStale = true;
   }
 
   /** Reads all changes that were told before this call. Never throws, and does not wait for a storage that hangs. */
@@ -96,8 +101,11 @@ export class StorageSight {
   async #list(driver: StorageDriver, stale: Set<number> | "All"): Promise<void> {
     const isStale = (vmid: number) => stale === "All" || stale.has(vmid);
     const found = (await driver.list()).filter(({ id }) => isStale(id.vmid));
-    const states = found.length === 0 ? [] : await driver.inspect(found.map(({ id }) => id));
-    const branches = stale === "All" ? await driver.branches?.list() : undefined;
+    const states = found.length === 0 ? [] : await inspectAll(driver, found);
+    const listsBranches = stale === "All" || this.#areBranchesStale;
+    this.#areBranchesStale = false;
+    // No guest starts from a branch, so a damaged one says nothing about the pool.
+    const branches = listsBranches ? await driver.branches?.list().catch(() => undefined) : undefined;
     const owned = states.map((state, i) => ({ ...found[i], ...state })).filter(({ exists }) => exists);
     const kept = [...this.volumes].filter(([vmid]) => !isStale(vmid));
     this.volumes = new Map([...kept, ...Map.groupBy(owned, ({ id }) => id.vmid)]);
@@ -110,5 +118,18 @@ export class StorageSight {
   #isFound(state: StorageState, since: number): void {
     this.#found = state;
     this.#unwellSince = state === "Available" ? undefined : (this.#unwellSince ?? since);
+  }
+}
+
+/** One damaged volume is no failure of its pool, which would end all guests on it. It is reported without a lineage, so no start is chosen for it. */
+async function inspectAll(driver: StorageDriver, found: readonly FoundVolume[]): Promise<VolumeState[]> {
+  try {
+    return await driver.inspect(found.map(({ id }) => id));
+  } catch (error) {
+    if (!["StorageFailed", "UnreadableGuid"].includes(classify(error).reason)) throw error;
+    if (found.length === 1) return found.map(({ id }) => ({ id, exists: true, versions: [] }));
+    const states: VolumeState[] = [];
+    for (const volume of found) states.push(...(await inspectAll(driver, [volume])));
+    return states;
   }
 }

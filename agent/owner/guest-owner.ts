@@ -123,7 +123,9 @@ export class GuestOwner {
       const release = await this.#claim(name, node, AbortSignal.timeout(CLAIM_WITHIN_MS));
       try {
         const guest = this.#known(name);
-        await stampRun(this.#newestHere(guest), await this.#options.holds?.(guest, true), this.#options);
+        // A new run here would make old disks count as the newest.
+        if (guest.status?.nodeName === node && guest.status.lastNodeName === node)
+          await stampRun(this.#newestHere(guest), await this.#options.holds?.(guest, true), this.#options);
         await this.#options.memory.hardware.endGeneration(guest).then(work);
       } finally {
         release();
@@ -184,6 +186,8 @@ export class GuestOwner {
 
   /** Whether the guest has no process here, and is not being started. */
   async isAtRest(guest: Guest): Promise<boolean> {
+    // A start may end between the host's answer and the check after it.
+    if (this.#busy.has(guest.metadata.name)) return false;
     const [told] = await this.#options.drivers.states([guestDefinition(guest, this.#options.namespace)]);
     return told?.state === "Stopped" && !this.#busy.has(guest.metadata.name);
   }

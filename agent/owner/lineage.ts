@@ -1,10 +1,21 @@
 /** Records on a guest's own disks which run they belong to. */
 import { currentRun, type DiskReport, type Guest, isNewestOn } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type GuestVolume, nextStamp, snapshotName, stampOfRun, type VolumeState } from "../storage/index.ts";
-import type { StartDisksOptions } from "./start-disks.ts";
+import {
+  type GuestVolume,
+  nextStamp,
+  type Storages,
+  snapshotName,
+  stampOfRun,
+  type VolumeState,
+} from "../storage/index.ts";
 
-type Parts = Pick<StartDisksOptions, "clock" | "node" | "storages">;
+interface Parts {
+  readonly clock: Clock;
+  readonly node: string;
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+}
 
 /** Call it when the Guest has the run, and before its disks change. */
 export async function stampRun(

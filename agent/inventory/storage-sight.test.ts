@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ManualClock } from "../../kube/testing/manual-clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { StorageDriver, VolumeId } from "../storage/index.ts";
+import { StorageSight } from "./storage-sight.ts";
+
+/** A pool with the volumes of vmids 100 and 101. */
+function pool(overrides: object = {}) {
+  const asked: number[][] = [];
+  const driver = {
+    health: async () => "Available",
+    list: async () => [100, 101].map((vmid) => ({ id: { vmid, volume: "root" } })),
+    inspect: async (ids: VolumeId[]) => {
+      asked.push(ids.map(({ vmid }) => vmid));
+      return ids.map((id) => ({ id, exists: true, versions: [] }));
+    },
+    ...overrides,
+  } as unknown as StorageDriver;
+  const clock = new ManualClock();
+  const sight = new StorageSight("tank", clock);
+  return { asked, clock, sight, read: () => sight.read(driver, true) };
+}
+
+test("after the first listing, only volumes that have changed are inspected", async () => {
+  const { asked, sight, read } = pool();
+  await read();
+  await read();
+  sight.changed(101);
+  await read();
+  assert.deepEqual(asked, [[100, 101], [101]]);
+});
+
+test("a damaged volume or branch does not fail its pool", async () => {
+  const stamp = { run: 3 };
+  const { clock, sight, read } = pool({
+    branches: { list: async () => JSON.parse("{") },
+    inspect: async (ids: VolumeId[]) => {
+      if (ids.some(({ vmid }) => vmid === 100)) throw new QuorateError("StorageFailed", "volume.json is damaged");
+      return ids.map((id) => ({ id, exists: true, versions: [], stamp }));
+    },
+  });
+  await read();
+  await clock.advance(61_000);
+  assert.equal(sight.state, "Available");
+  assert.deepEqual(
+    [...sight.volumes.values()].flat().map((volume) => volume.stamp),
+    [undefined, stamp],
+  );
+});
+
+test("a pool that hangs holds up no reader, and has failed after a minute", async () => {
+  const { clock, sight, read } = pool({ health: () => new Promise(() => {}) });
+  const reading = read();
+  await clock.advance(59_000);
+  await reading;
+  assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
+  await clock.advance(1_000);
+  assert.equal(sight.state, "Suspended");
+});
