@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CLUSTER_NODES, CLUSTERS, DISK_INVENTORIES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import type { KubeObject, ResourceType } from "../../kube/index.ts";
+import { ManualClock } from "../../kube/testing/manual-clock.ts";
+import { MemoryApi } from "../../simulator/api/memory-api.ts";
+import { listDisks } from "./list.ts";
+import { removeGuest, removeUnowned } from "./remove.ts";
+
+const namespace = "lab";
+
+/** web1 has vmid 100, and n3 is away. Vmid 101 has no Guest, and n2 has a disk that an earlier Guest left under vmid 100. */
+async function lab(state = "Stopped") {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  const setStatus = (type: ResourceType<KubeObject>, name: string, status: object) =>
+    client.mergePatch(type, { namespace, name }, { status }, { subresource: "status" });
+  const put = async (type: ResourceType<KubeObject>, name: string, spec: object, status = {}) => {
+    await client.create(type, { metadata: { namespace, name }, spec } as never);
+    return setStatus(type, name, status);
+  };
+  await put(CLUSTERS, "lab", { storages: [{ name: "tank", type: "ZFS" }] });
+  const { uid } = (
+    await put(GUESTS, "web1", { volumes: [{ name: "root", storageName: "tank" }] }, { vmid: 100, state })
+  ).metadata;
+  await put(HA_RESOURCES, "web1", { state: "Stopped" });
+  await put(REPLICATION_JOBS, "web1.n2", { guestName: "web1" });
+  await put(REPLICATION_JOBS, "db.n2", { guestName: "db" });
+  const disk = { vmid: 100, volume: "root", storageName: "tank", role: "Copy", uid };
+  const held = { n1: [disk, { ...disk, vmid: 101, uid: undefined }], n2: [{ ...disk, uid: "earlier" }], n3: [disk] };
+  for (const [name, disks] of Object.entries(held)) {
+    await put(
+      CLUSTER_NODES,
+      name,
+      {},
+      { conditions: [{ type: "AgentReady", status: name === "n3" ? "False" : "True" }] },
+    );
+    await put(DISK_INVENTORIES, name, {}, { disks });
+  }
+  const said: string[] = [];
+  const all = async <T extends KubeObject>(type: ResourceType<T>) => (await client.list(type, { namespace })).items;
+  return {
+    ...{ clock, uid, said, all },
+    removal: (confirm?: string) => ({
+      client,
+      namespace,
+      clock,
+      confirm,
+      timeoutMs: 5_000,
+      say: (line: string) => void said.push(line),
+    }),
+    wishes: async () => (await all(DISK_INVENTORIES)).map(({ spec }) => spec.remove ?? []),
+    empty: (node: string) => setStatus(DISK_INVENTORIES, node, { disks: [] }),
+  };
+}
+
+test("a disk belongs to the Guest with its vmid and its uid", async () => {
+  const { all } = await lab();
+  const disks = listDisks(await all(DISK_INVENTORIES), await all(GUESTS));
+  assert.deepEqual(
+    disks.map(({ vmid, nodeName, guestName }) => `${vmid} ${nodeName} ${guestName}`),
+    ["100 n1 web1", "100 n2 undefined", "100 n3 web1", "101 n1 undefined"],
+  );
+});
+
+test("nothing is removed without the name, of a running guest, or of a vmid that a Guest has", async () => {
+  const [stopped, running] = [await lab(), await lab("Running")];
+  await assert.rejects(removeGuest("web1", stopped.removal()), { message: /2 on n1, n3.*--confirm web1/ });
+  await assert.rejects(removeGuest("web1", stopped.removal("web2")), { reason: "Usage" });
+  await assert.rejects(removeGuest("web2", stopped.removal("web2")), { message: /--vmid/ });
+  await assert.rejects(removeUnowned(100, stopped.removal("100")), { reason: "NotOurs" });
+  await assert.rejects(removeUnowned(102, stopped.removal("102")), { reason: "NothingSelected" });
+  await assert.rejects(removeGuest("web1", running.removal("web1")), { reason: "NotStopped" });
+  for (const { all, wishes } of [stopped, running])
+    assert.deepEqual([(await all(GUESTS)).length, await wishes()], [1, [[], [], []]]);
+});
+
+test("a removal deletes the guest's objects, asks all nodes, and stays in force only for one that is away", async () => {
+  const { clock, uid, said, all, removal, wishes, empty } = await lab();
+  const done = removeGuest("web1", removal("web1"));
+  await clock.advance(1_000);
+  const wish = [{ vmid: 100, uid }];
+  assert.deepEqual(await wishes(), [wish, wish, wish]);
+  await empty("n1");
+  await clock.advance(1_000);
+  await done;
+  assert.deepEqual(await wishes(), [[], [], wish]);
+  assert.match(said.at(-1) ?? "", /^n3: it removes its disks when/);
+  const left = [...(await all(GUESTS)), ...(await all(HA_RESOURCES)), ...(await all(REPLICATION_JOBS))];
+  assert.deepEqual(
+    left.map(({ metadata }) => metadata.name),
+    ["db.n2"],
+  );
+});
+
+test("a disk without a uid is removed only where it was seen, and a node that keeps it is named", async () => {
+  const { clock, removal, wishes } = await lab();
+  const failed = assert.rejects(removeUnowned(101, removal("101")), { reason: "NotAllDone", message: /still on n1\./ });
+  await clock.advance(6_000);
+  await failed;
+  assert.deepEqual(await wishes(), [[{ vmid: 101 }], [], []]);
+});

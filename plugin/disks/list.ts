@@ -1,0 +1,46 @@
+import type { DiskInventory, DiskReport, Guest } from "../../crds/index.ts";
+import { ageOf } from "../age.ts";
+import type { Look } from "../show-status.ts";
+import { table } from "../table.ts";
+
+export interface ListedDisk extends DiskReport {
+  readonly nodeName: string;
+  /** Absent: no Guest owns it. */
+  readonly guestName?: string;
+  /** Its node is to destroy it. */
+  readonly removing?: true;
+}
+
+/** The uids that a guest's disks may record. Disks of early releases record none. */
+export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
+  return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
+}
+
+export function listDisks(inventories: readonly DiskInventory[], guests: readonly Guest[]): ListedDisk[] {
+  const byVmid = Map.groupBy(guests, ({ status }) => status?.vmid);
+  const disks = inventories.flatMap(({ metadata, spec, status }) =>
+    (status?.disks ?? []).map((disk): ListedDisk => {
+      const owner = byVmid.get(disk.vmid)?.find((guest) => uidsOf(guest).includes(disk.uid));
+      const isDoomed = spec.remove?.some(({ vmid, uid }) => vmid === disk.vmid && uid === disk.uid) === true;
+      const whose = owner === undefined ? isDoomed && { removing: true as const } : { guestName: owner.metadata.name };
+      return { nodeName: metadata.name, ...disk, ...whose };
+    }),
+  );
+  return disks.sort((a, b) => a.vmid - b.vmid || a.volume.localeCompare(b.volume));
+}
+
+export function showDisks(disks: readonly ListedDisk[], nowMs: number, { colours, width }: Look): string {
+  if (disks.length === 0) return "no node reports such disks\n";
+  const rows = disks.map(({ guestName, removing, vmid, volume, nodeName, storageName, role, run, dataTime }) => [
+    guestName ?? (removing ? "<removing>" : "<none>"),
+    String(vmid),
+    volume,
+    nodeName,
+    storageName,
+    role,
+    String(run ?? ""),
+    role === "Copy" ? (ageOf(dataTime, nowMs) ?? "") : "",
+  ]);
+  const headings = ["GUEST", "VMID", "VOLUME", "NODE", "STORAGE", "ROLE", "RUN", "COPY AGE"];
+  return `${table(headings, rows, { heading: colours.dim, width })}\n`;
+}

@@ -1,0 +1,205 @@
+/** Removes a guest with all its data. The objects go first, so an interruption leaves disks that can still be adopted. */
+import {
+  CLUSTER_NODES,
+  DISK_INVENTORIES,
+  type DiskInventory,
+  type DiskRemoval,
+  findCondition,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  RECOVERY_POINTS,
+  REPLICATION_JOBS,
+  volumesOf,
+} from "../../crds/index.ts";
+import { ConflictError, execute, type KubeApi, NotFoundError, remove, type Write } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { findCluster } from "../cluster-view.ts";
+import { usageError } from "../failures.ts";
+import { listDisks, uidsOf } from "./list.ts";
+
+export interface Removal {
+  readonly client: KubeApi;
+  readonly namespace: string;
+  readonly clock: Clock;
+  /** What the person has typed as confirmation. */
+  readonly confirm: string | undefined;
+  readonly timeoutMs: number;
+  readonly say: (line: string) => void;
+}
+
+const LOOK_EVERY_MS = 500;
+
+/** @throws QuorateError GuestNotFound, NotStopped, NotOurs, Usage, NotAllDone */
+export async function removeGuest(name: string, removal: Removal): Promise<void> {
+  const { client, namespace, say } = removal;
+  const { items: guests } = await client.list(GUESTS, { namespace });
+  const guest = guests.find(({ metadata }) => metadata.name === name);
+  if (guest === undefined) {
+    const message = `namespace "${namespace}" has no Guest "${name}". If it was deleted, find its vmid with "kubectl quorate disks --unowned -n ${namespace}", and remove that with --vmid`;
+    throw new QuorateError({ class: "user", reason: "GuestNotFound" }, message);
+  }
+  const resource = await client.get(HA_RESOURCES, { namespace, name });
+  const { state = "Unknown", vmid } = guest.status ?? {};
+  const isWanted = resource?.spec.state === "Started" && resource.status?.state !== "Error";
+  if (isWanted || ["Running", "Starting", "Stopping"].includes(state))
+    throw new QuorateError(
+      "NotStopped",
+      `${name} runs, or is to run; first: kubectl quorate stop ${name} -n ${namespace}`,
+    );
+  requireUnused(
+    vmid,
+    guests.filter((other) => other !== guest),
+  );
+  const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
+  const disks = listDisks(inventories, [guest]).filter(({ guestName }) => guestName === name);
+  requireConfirmed(name, disks, removal);
+  const shared = await sharedFolders(guest, removal);
+
+  // A job that is deleted after its Guest goes at once, and leaves its copies to the nodes.
+  const { items: jobs } = await client.list(REPLICATION_JOBS, { namespace });
+  await deleteAll(client, [
+    remove(GUESTS, guest),
+    ...(resource === undefined ? [] : [remove(HA_RESOURCES, resource)]),
+    ...jobs.filter(({ spec }) => spec.guestName === name).map((job) => remove(REPLICATION_JOBS, job)),
+  ]);
+  say(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
+  for (const folder of shared) say(`${folder} is on a shared storage, and stays; remove it by hand`);
+  if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
+  // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
+  const uidsOn = (node: string) =>
+    uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
+  await destroy(vmid, uidsOn, removal);
+}
+
+/** Removes the disks of a guest whose object is gone. @throws QuorateError NotOurs, NothingSelected, Usage, NotAllDone */
+export async function removeUnowned(vmid: number, removal: Removal): Promise<void> {
+  const { client, namespace } = removal;
+  requireUnused(vmid, (await client.list(GUESTS, { namespace })).items);
+  const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
+  const disks = listDisks(inventories, []).filter((disk) => disk.vmid === vmid);
+  if (disks.length === 0)
+    throw new QuorateError(
+      "NothingSelected",
+      `no node reports a disk with vmid ${vmid}; see kubectl quorate disks -n ${namespace}`,
+    );
+  requireConfirmed(String(vmid), disks, removal);
+  const uidsOn = (node: string) => disks.filter((disk) => disk.uid || disk.nodeName === node).map(({ uid }) => uid);
+  await destroy(vmid, uidsOn, removal);
+}
+
+function requireUnused(vmid: number | undefined, guests: readonly Guest[]): void {
+  const user = guests.find(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid);
+  if (vmid !== undefined && user !== undefined)
+    throw new QuorateError(
+      "NotOurs",
+      `Guest "${user.metadata.name}" has vmid ${vmid}, so no disk with it is removed; remove or delete that guest first`,
+    );
+}
+
+function requireConfirmed(word: string, disks: readonly { readonly nodeName: string }[], { confirm }: Removal): void {
+  if (confirm === word) return;
+  const nodes = [...new Set(disks.map(({ nodeName }) => nodeName))].sort().join(", ");
+  const found = disks.length === 0 ? "no node reports any" : `${disks.length} on ${nodes}`;
+  throw usageError(
+    `this destroys all its disks, snapshots, copies and recovery points for good (${found}). Confirm with --confirm ${word}`,
+  );
+}
+
+async function sharedFolders(guest: Guest, { client, namespace }: Removal): Promise<string[]> {
+  const { storages = [] } = (await findCluster(client, namespace)).spec;
+  return volumesOf(guest).flatMap(({ name, storageName }) => {
+    const storage = storages.find((each) => each.name === storageName);
+    return storage?.shared === true && guest.status?.vmid ? [`${storage.path}/vm-${guest.status.vmid}-${name}`] : [];
+  });
+}
+
+/** Asks all nodes, and waits for those that can answer. The others do it when they are back. */
+async function destroy(
+  vmid: number,
+  uidsOn: (node: string) => (string | undefined)[],
+  removal: Removal,
+): Promise<void> {
+  const { client, namespace, clock, timeoutMs, say } = removal;
+  const wishesOn = (node: string) => [...new Set(uidsOn(node))].map((uid) => ({ vmid, ...(uid && { uid }) }));
+  const { items: nodes } = await client.list(CLUSTER_NODES, { namespace });
+  const asked: string[] = [];
+  for (const { name } of nodes.map(({ metadata }) => metadata)) {
+    if (await replaceWishes(name, vmid, wishesOn(name), removal)) asked.push(name);
+    else say(`${name}: it reports no disks, so nothing is removed there`);
+  }
+  const deadlineMs = clock.elapsedMs() + timeoutMs;
+  const late: string[] = [];
+  for (const name of asked) {
+    let outcome = await outcomeOn(name, wishesOn(name), removal);
+    for (
+      ;
+      outcome === "Working" && clock.elapsedMs() < deadlineMs;
+      outcome = await outcomeOn(name, wishesOn(name), removal)
+    )
+      await clock.sleep(LOOK_EVERY_MS);
+    if (outcome === "Working") late.push(name);
+    else if (outcome === "Away") say(`${name}: it removes its disks when its agent and its storages are back`);
+    else await finishOn(name, vmid, removal);
+  }
+  if (late.length === 0) return;
+  const message = `disks with vmid ${vmid} are still on ${late.join(", ")}. The agent keeps trying, and its log says why it cannot: the guest may still run there, or a hold or a clone may use them`;
+  throw new QuorateError("NotAllDone", message);
+}
+
+async function outcomeOn(name: string, wishes: readonly DiskRemoval[], { client, namespace }: Removal) {
+  const key = { namespace, name };
+  const [node, inventory] = await Promise.all([client.get(CLUSTER_NODES, key), client.get(DISK_INVENTORIES, key)]);
+  const { storages = [], disks = [] } = inventory?.status ?? {};
+  const isThere = findCondition(node, "AgentReady")?.status === "True";
+  if (!isThere || storages.some(({ state }) => state !== "Available")) return "Away";
+  const isLeft = ({ vmid, uid }: DiskRemoval) =>
+    disks.some((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
+  return wishes.some(isLeft) ? "Working" : "Done";
+}
+
+/** A wish that stayed would destroy the guest again if it were restored from a backup. */
+async function finishOn(node: string, vmid: number, removal: Removal): Promise<void> {
+  const { client, namespace, say } = removal;
+  await replaceWishes(node, vmid, [], removal);
+  const { items } = await client.list(RECOVERY_POINTS, { namespace });
+  const gone = items.filter(
+    ({ spec: { location } }) => location.node === node && location.branch.startsWith(`kept-vm-${vmid}-`),
+  );
+  await deleteAll(
+    client,
+    gone.map((point) => remove(RECOVERY_POINTS, point)),
+  );
+  say(`${node}: nothing of it is left`);
+}
+
+/** @returns false if the node has no DiskInventory */
+async function replaceWishes(
+  name: string,
+  vmid: number,
+  wishes: readonly DiskRemoval[],
+  { client, namespace }: Removal,
+): Promise<boolean> {
+  for (;;) {
+    const inventory: DiskInventory | undefined = await client.get(DISK_INVENTORIES, { namespace, name });
+    if (inventory === undefined) return false;
+    const { metadata, spec } = inventory;
+    const others = (spec.remove ?? []).filter((wish) => wish.vmid !== vmid);
+    const patch = { metadata: { resourceVersion: metadata.resourceVersion }, spec: { remove: [...others, ...wishes] } };
+    try {
+      await client.mergePatch(DISK_INVENTORIES, { namespace, name }, patch, { fieldManager: "kubectl-quorate" });
+      return true;
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+    }
+  }
+}
+
+/** A policy or an agent may have been faster. */
+async function deleteAll(client: KubeApi, writes: readonly Write[]): Promise<void> {
+  for (const write of writes)
+    await execute(client, write).catch((error: unknown) => {
+      if (!(error instanceof NotFoundError)) throw error;
+    });
+}
