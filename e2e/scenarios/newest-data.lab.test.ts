@@ -1,0 +1,178 @@
+import assert from "node:assert/strict";
+import { afterEach, describe, it } from "node:test";
+import { findCondition } from "../../crds/index.ts";
+import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { STORAGES } from "./lab-volume.ts";
+import { sceneOf } from "./scene.ts";
+import { untilOnline } from "./shared-guest.ts";
+
+const skip = whyNoLab() ?? false;
+/** One record in each sector of the guest's third disk. The second one is the witness. */
+const DISK = "/dev/vdc";
+
+/** Jobs run only when the test or an event asks for it, so each copy is as old as the test has left it. */
+async function install(lab: Lab): Promise<Installed> {
+  const installed = await Installed.install(lab);
+  const volumes = [
+    { name: "root", storageName: "tank", size: "64Mi" },
+    { name: "witness", storageName: "tank", size: "4Mi" },
+    { name: "records", storageName: "trees", size: "4Mi" },
+  ];
+  const changes: Record<string, object> = {
+    Cluster: { storages: STORAGES },
+    Guest: { vmid: 100, volumes },
+    HAResource: { groupName: undefined },
+    ReplicationJob: { schedule: "*-02-29 00:00" },
+  };
+  await installed.applyExamples((object) =>
+    object.kind in changes ? { ...object, spec: { ...object.spec, ...changes[object.kind] } } : object,
+  );
+  await installed.untilRunning("web1", 180_000, "n1");
+  return installed;
+}
+
+describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () => {
+  const scene = sceneOf("newest-data", install);
+  const state = (wanted: string) =>
+    waitFor(async () => (await scene().installed.resource()).status?.state === wanted, 120_000, `web1 to be ${wanted}`);
+
+  async function running(notOn?: LabHost): Promise<LabHost> {
+    const { lab, installed } = scene();
+    const node = async () => {
+      const { state, lastNodeName } = (await installed.guest()).status ?? {};
+      return state === "Running" && lastNodeName !== notOn?.name && lastNodeName;
+    };
+    return lab.host(await waitFor(node, 180_000, "web1 to run"));
+  }
+
+  async function records(host: LabHost): Promise<string[]> {
+    const read = `dd if=${DISK} count=64 2>/dev/null | tr -d '\\0'`;
+    return (await scene().installed.inGuest(host, "web1", read, 90_000)).split("\n").filter(Boolean);
+  }
+
+  /** @returns all records, with the new one */
+  async function write(host: LabHost): Promise<string[]> {
+    const before = await records(host);
+    const record = `${before.length}.${host.name}`;
+    const line = `echo ${record} | dd of=${DISK} seek=${before.length} conv=sync,notrunc,fsync`;
+    await scene().installed.inGuest(host, "web1", line);
+    return [...before, record];
+  }
+
+  /** @returns the times between which the snapshots were taken */
+  async function replicate(): Promise<{ from: number; to: number }> {
+    const from = systemClock.wallMs();
+    for (const job of ["web1.n2", "web1.n3"]) await scene().installed.replicate(job, 90_000);
+    return { from, to: systemClock.wallMs() };
+  }
+
+  async function failoverFrom({ name }: LabHost) {
+    const told = async () => {
+      const { lastFailover } = (await scene().installed.resource()).status ?? {};
+      return lastFailover?.sourceNodeName === name && lastFailover.startTime !== undefined && lastFailover;
+    };
+    const failover = await waitFor(told, 30_000, `the record of the failover from ${name}`);
+    console.log(JSON.stringify(failover));
+    return failover;
+  }
+
+  async function powerOn(host: LabHost): Promise<void> {
+    await host.powerOn();
+    await untilOnline(scene().installed, host);
+  }
+
+  afterEach(async (t) => {
+    const { installed, watch } = scene();
+    console.log(await installed.plugin("disks"));
+    assert.ok(watch.most <= 1, "the guest ran twice");
+    if (!("error" in t) || !t.error) return;
+    console.log(t.error);
+    console.log(await installed.plugin("why", "web1").catch(String));
+    console.log(await installed.kubectl(["get", "replicationjobs"]));
+    console.log((await installed.kubectl(["events"])).split("\n").slice(-40).join("\n"));
+  });
+
+  it("after a stop, a power cycle of its host, and a start", async () => {
+    const { installed } = scene();
+    const home = await running();
+    await replicate();
+    const written = await write(home);
+    await installed.plugin("stop", "web1");
+    await state("Stopped");
+    await home.powerOff();
+    await waitFor(async () => (await installed.guest()).status?.nodeName !== home.name, 90_000, "web1 to leave");
+    await powerOn(home);
+    await installed.plugin("start", "web1");
+    assert.deepEqual(await records(await running()), written);
+  });
+
+  it("after its host was shut down, with an age of zero", async () => {
+    const home = await running();
+    await replicate();
+    const written = await write(home);
+    await home.shutdown(120_000);
+    assert.deepEqual(await records(await running(home)), written);
+    assert.equal((await failoverFrom(home)).ageOfDataSeconds, 0);
+  });
+
+  it("after two failures in a row, and the status names the age of the copy", async () => {
+    const { installed } = scene();
+    const first = await running();
+    const replicated = await write(first);
+    const copied = await replicate();
+    await write(first);
+    await systemClock.sleep(10_000);
+    const lostMs = systemClock.wallMs();
+    await first.powerOff();
+    const second = await running(first);
+    assert.deepEqual(await records(second), replicated);
+    const { ageOfDataSeconds = Number.NaN, cutTime = "" } = await failoverFrom(first);
+    // Times are stored in whole seconds.
+    assert.ok(ageOfDataSeconds >= (lostMs - copied.to) / 1000 - 3, "the copy is said to be newer than it is");
+    assert.ok(ageOfDataSeconds <= (Date.parse(cutTime) - copied.from) / 1000 + 3, "the copy is said to be older");
+
+    // The first host comes back with a record that the guest went on without. That must not count as newer.
+    const written = await write(second);
+    await powerOn(first);
+    await replicate();
+    await installed.untilRecoveryPoints(first.name, 1);
+    await second.powerOff();
+    assert.deepEqual(await records(await running(second)), written);
+  });
+
+  it("after a pool was lost on a living host", async () => {
+    const { installed } = scene();
+    const home = await running();
+    const replicated = await write(home);
+    await replicate();
+    await home.run("umount", ["--lazy", "/srv/btrfs"]);
+    assert.deepEqual(await records(await running(home)), replicated);
+    assert.equal((await failoverFrom(home)).reason, "DataMissing");
+    assert.equal(findCondition(await installed.node(home.name), "StoragesAvailable")?.reason, "StorageMissing");
+    assert.match(await installed.kubectl(["events", "--for", `clusternode/${home.name}`]), /StorageFailed/);
+    assert.equal(home.isOn(), true);
+    await home.powerOff();
+  });
+
+  it("and is removed with all its data, also from a host that is off meanwhile", async () => {
+    const { lab, installed } = scene();
+    const home = await running();
+    const away = lab.hosts.find((host) => host.name !== home.name) ?? assert.fail();
+    await assert.rejects(installed.plugin("remove", "web1", "--confirm", "web1"), /kubectl quorate stop web1/);
+    await installed.plugin("stop", "web1");
+    await state("Stopped");
+    await away.powerOff();
+    const isAway = async () => findCondition(await installed.node(away.name), "AgentReady")?.status !== "True";
+    await waitFor(isAway, 60_000, `${away.name} to be missed`);
+    const said = await installed.plugin("remove", "web1", "--confirm", "web1");
+    assert.match(said, new RegExp(`${away.name}: it removes its disks when`));
+    assert.match(await installed.plugin("disks", "--unowned"), new RegExp(`<removing> .* ${away.name} `));
+    await powerOn(away);
+    await waitFor(async () => !(await installed.plugin("disks")).includes("100"), 90_000, "the last disks to go");
+    for (const host of lab.hosts)
+      assert.doesNotMatch(await host.output("sh", ["-c", "zfs list -H -t all; ls /srv/btrfs"]), /vm-100/);
+    assert.equal(await installed.kubectl(["get", "guests,haresources,replicationjobs", "-o", "name"]), "");
+  });
+});
