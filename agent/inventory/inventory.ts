@@ -104,6 +104,7 @@ export class Inventory {
 
   /** Reports all changes so far. If the API server is away, `look` does that later. */
   async flush(): Promise<void> {
+    this.#isUrgent = true;
     await this.#report().catch((error: unknown) =>
       this.#options.log.warn(`disks not reported: ${classify(error).message}`),
     );

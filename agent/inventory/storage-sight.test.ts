@@ -49,6 +49,14 @@ test("a damaged volume or branch does not fail its pool", async () => {
   );
 });
 
+test("a healthy pool whose listing fails has not failed, but nothing starts from it", async () => {
+  const { clock, sight, read } = pool({ list: () => Promise.reject(new QuorateError("CommandTimeout", "zfs list")) });
+  await read();
+  await clock.advance(61_000);
+  await read();
+  assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
+});
+
 test("a pool that hangs holds up no reader, and has failed after a minute", async () => {
   const { clock, sight, read } = pool({ health: () => new Promise(() => {}) });
   const reading = read();

@@ -22,6 +22,7 @@ export class StorageSight {
   /** Vmids whose volumes have changed, or all. */
   #stale: Set<number> | "All" = "All";
   #areBranchesStale = true;
+  #isListed = true;
   #found: StorageState | undefined;
   #unwellSince: number | undefined;
   #checkedAt = -Infinity;
@@ -35,7 +36,7 @@ export class StorageSight {
 
   /** It worked when it was last read, so `volumes` are true. */
   get isWell(): boolean {
-    return this.#found === "Available";
+    return this.#found === "Available" && this.#isListed;
   }
 
   /** As it is reported. */
@@ -89,7 +90,14 @@ export class StorageSight {
       const state = checksHealth ? ((await driver.health?.()) ?? "Available") : (this.#found ?? "Available");
       if (checksHealth) this.#checkedAt = began;
       if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
-      if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
+      try {
+        if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
+        this.#isListed = true;
+      } catch (error) {
+        // A listing may fail on a busy pool. Starts wait for the next one, but only the pool's health ends running guests.
+        if (driver.health === undefined || classify(error).reason === "StorageMissing") throw error;
+        this.#isListed = false;
+      }
       if (stale === "All") this.#listedAt = began;
       this.#isFound(state, began);
     } catch (error) {

@@ -3,6 +3,7 @@ import { type ChosenData, type Guest, isChosenData, type NodeData, volumesOf } f
 import { QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import type { Inventory } from "../inventory/index.ts";
+import type { Storages } from "../storage/index.ts";
 
 export type Holdings = Pick<Inventory, "dataOf" | "disksOf" | "flush">;
 
@@ -18,8 +19,22 @@ export async function dataHere(guest: Guest, inventory: Holdings): Promise<NodeD
 }
 
 /** @throws QuorateError WrongData, after the node has reported what it has; StartRefused */
-export async function requireChosen(guest: Guest, chosen: ChosenData, inventory: Holdings): Promise<void> {
-  const data = await dataHere(guest, inventory);
+export async function requireChosen(
+  guest: Guest,
+  chosen: ChosenData,
+  inventory: Holdings,
+  storages: Pick<Storages, "of" | "localVolumes">,
+): Promise<void> {
+  let data = await dataHere(guest, inventory);
+  if (data.is === "NoCopy") {
+    // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+    for (const volume of storages.localVolumes(guest))
+      await storages
+        .of(volume.storage)
+        ?.replication?.finishBranch(volume)
+        .catch(() => false);
+    data = await dataHere(guest, inventory);
+  }
   if (isChosenData(data, chosen)) return;
   await inventory.flush();
   throw new QuorateError("WrongData", `Guest "${guest.metadata.name}" is not started here: ${lack(data)}`);
