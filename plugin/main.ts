@@ -7,6 +7,7 @@ import { addConnectionFlags, type Connection, durationOf, objectName } from "./c
 import { consent } from "./consent.ts";
 import { addConsoles } from "./console/command.ts";
 import { addCreating } from "./create/index.ts";
+import { addDisks } from "./disks/index.ts";
 import { EXIT, failureOf, usageError } from "./failures.ts";
 import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
@@ -68,6 +69,7 @@ function program(): Command {
     addHostConfig,
     addReplication,
     addRecoveryPoints,
+    addDisks,
     addUpgrade,
     addConsoles,
     addImages,

@@ -119,6 +119,14 @@ groups:
         annotations:
           summary: Three or more runs of {{ $labels.replicationjob }} in {{ $labels.namespace }} have failed in a row
           description: kubectl quorate replication log {{ $labels.replicationjob }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateStorageFailed
+        expr: min by (namespace, node, storage) (quorate_storage_available) == 0
+        labels: { severity: critical }
+        annotations:
+          summary: Storage {{ $labels.storage }} on {{ $labels.node }} is missing, suspended or full
+          description: >-
+            Its guests under HA go on from their copies. The condition StoragesAvailable says more:
+            kubectl describe clusternode {{ $labels.node }} -n {{ $labels.namespace }}.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }
