@@ -320,6 +320,11 @@ spec:
                       - size
                     description: One disk.
                     x-kubernetes-validations:
+                      - rule: '!has(self.ifMissing) || self.ifMissing != ''CreateEmpty'' || !self.replicate'
+                        fieldPath: .ifMissing
+                        message: >-
+                          a volume with CreateEmpty is recreated on each other node, so a copy would never be used; set replicate to false, or remove
+                          ifMissing
                       - rule: oldSelf.?storage.hasValue() || (self.storageName == oldSelf.storageName)
                         fieldPath: .storageName
                         reason: FieldValueForbidden
