@@ -8,6 +8,7 @@ import {
   GUESTS,
   type Guest,
   HA_RESOURCES,
+  implicitResource,
   RECOVERY_POINTS,
   REPLICATION_JOBS,
   volumesOf,
@@ -41,8 +42,9 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     throw new QuorateError({ class: "user", reason: "GuestNotFound" }, message);
   }
   const resource = await client.get(HA_RESOURCES, { namespace, name });
+  const { spec, status } = resource ?? implicitResource(guest);
   const { state = "Unknown", vmid } = guest.status ?? {};
-  const isWanted = resource?.spec.state === "Started" && resource.status?.state !== "Error";
+  const isWanted = spec.state === "Started" && status?.state !== "Error";
   if (isWanted || ["Running", "Starting", "Stopping"].includes(state))
     throw new QuorateError(
       "NotStopped",
