@@ -31,6 +31,7 @@ class Lab extends FakeCopies {
   fails: QuorateError | undefined;
   /** How long the API server takes for a word of progress. */
   progressWritten: Promise<void> | undefined;
+  isApiAway = false;
   readonly runner: JobRunner;
 
   others: ReplicationJob[] = [];
@@ -38,9 +39,11 @@ class Lab extends FakeCopies {
   constructor() {
     super();
     const client = {
-      applyStatus: async (_: unknown, { status }: { status: ReplicationJobStatus }) => {
+      applyStatus: async (_: unknown, { metadata, status = {} }: ReplicationJob) => {
+        if (this.isApiAway) throw new Error("no answer");
         if (status.progress !== undefined) await this.progressWritten;
         this.written.push(status);
+        if (metadata.name !== this.job.metadata.name) return;
         const { jobId, sourceNodeName, targetNodeName, nextSyncTime } = this.job.status ?? {};
         const controllers = Object.fromEntries(
           Object.entries({ jobId, sourceNodeName, targetNodeName, nextSyncTime }).filter(
@@ -228,6 +231,91 @@ describe("what is written of a run", () => {
       ["Idle", undefined],
     ]);
   });
+});
+
+describe("a job with an interval", () => {
+  let sent: number;
+  const pass = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      await lab.clock.advance(1_000);
+      await lab.tick();
+    }
+  };
+  beforeEach(async () => {
+    lab.job = { ...lab.job, spec: { ...lab.job.spec, intervalSeconds: 5 } };
+    await lab.run();
+    [sent, lab.written.length] = [0, 0];
+    lab.beforePiece = async () => void sent++;
+  });
+
+  test("runs each time, and is heard of once a minute", async () => {
+    await pass(120);
+    assert.deepEqual([sent, lab.written.length], [24, 2]);
+  });
+
+  test("tells of a failure at once, and of the next good run", async () => {
+    lab.fails = new QuorateError("NoSpace", "full");
+    await pass(64);
+    assert.deepEqual([lab.written.length, lab.status.state], [1, "Failed"]);
+    lab.fails = undefined;
+    await pass(1);
+    assert.deepEqual([lab.written.length, lab.status.state], [2, "Idle"]);
+  });
+
+  test("goes on after a failure that the API server never heard of", async () => {
+    [lab.isApiAway, lab.fails] = [true, new QuorateError("OutOfTouch", "n2 refuses everybody")];
+    await pass(5);
+    [lab.isApiAway, lab.fails] = [false, undefined];
+    await pass(70);
+    assert.equal(sent, 3);
+  });
+
+  test("shares too few places evenly, and gets a free one without a tick", async () => {
+    lab.cluster = { ...cluster(), spec: { ...cluster().spec, replication: { maxParallelRuns: 1 } } };
+    const status = { ...lab.job.status, jobId: "100-3", targetNodeName: "n3", lastSyncTime: undefined };
+    lab.others = [{ ...lab.job, metadata: { name: "web1.n3", namespace: "lab", uid: "j3" }, status }];
+    await lab.clock.advance(5_000);
+    await lab.tick();
+    assert.equal(sent, 2);
+    // Each run takes longer than the interval.
+    const targets: string[] = [];
+    lab.afterPiece = () => lab.clock.advance(6_000);
+    lab.beforePiece = async () => void targets.push(lab.here.at(-1)?.job ?? "");
+    await lab.clock.advance(5_000);
+    await pass(4);
+    assert.deepEqual(targets.toSorted(), ["100-0", "100-0", "100-3", "100-3"]);
+  });
+});
+
+test("a job runs at once when its guest has started or stopped, and once only", async () => {
+  await lab.run();
+  const at = () => new Date(lab.clock.wallMs()).toISOString();
+  const stopped = () => ({ state: "Stopped", conditions: [{ type: "Ready", lastTransitionTime: at() }] });
+  for (const change of [() => ({ state: "Running", startTime: at() }), stopped]) {
+    await lab.clock.advance(10_000);
+    lab.written.length = 0;
+    lab.guest = { ...guest(), status: { ...guest().status, ...change() } };
+    await lab.tick();
+    await lab.tick();
+    assert.deepEqual([lab.written.length, lab.status.state], [1, "Idle"]);
+  }
+});
+
+test("the last difference takes the place of a run that hangs, and is on record when it returns", async () => {
+  await lab.run();
+  const sending = Promise.withResolvers<void>();
+  lab.send = (signal) => {
+    lab.send = undefined;
+    sending.resolve();
+    return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+  };
+  const hanging = lab.run();
+  await sending.promise;
+  const last = lab.runner.runLast(lab.job, new AbortController().signal);
+  await hanging;
+  await lab.clock.advance(100);
+  await last;
+  assert.deepEqual([lab.status.state, lab.status.snapshot?.name], ["Idle", lab.there.get("n2")?.at(-1)?.name]);
 });
 
 test("a copy says of which Guest object it is", async () => {
@@ -536,8 +624,13 @@ describe("which jobs begin", () => {
     lab.cluster = { ...cluster(), spec: { ...cluster().spec, replication: { maxParallelRuns: 1 } } };
     lab.job = dueAt("2025-12-31T23:59:00Z", "n2");
     lab.others = [dueAt("2025-12-31T23:58:00Z", "n3")];
+    const besides: number[] = [];
+    lab.beforePiece = async () => {
+      await new Promise((resolve) => setImmediate(resolve));
+      besides.push(lab.here.length - lab.there.size - 1);
+    };
     await lab.tick();
-    assert.deepEqual([...lab.there.keys()], ["n3"]);
+    assert.deepEqual([...lab.there.keys(), ...besides], ["n3", "n2", 0, 0]);
   });
 
   test("two of one guest at once: a slow one does not hold up the other", async () => {

@@ -87,11 +87,14 @@ interface How {
   /** The guest has just ended here. */
   readonly isLast: boolean;
   readonly skipsUnchanged: boolean;
+  readonly onRecorded: (() => void) | undefined;
 }
 
 /** A guest is not frozen more often than this. */
 const FREEZES_FROM_SECONDS = 60;
 const CLAIM_AGAIN_MS = 100;
+/** A run that ends passes its place on for so long after a tick. Without ticks, the host may have lost its quorum. */
+const TICK_HOLDS_MS = 2_000;
 const REMOVE_AGAIN_MS = 30_000;
 /** If the outcome of a run could not be written, the job runs again after this. */
 const UNWRITTEN_MS = 300_000;
@@ -106,8 +109,9 @@ export class JobRunner {
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` at which each job last began here. */
   readonly #usedTimes = new Map<string, string | undefined>();
-
   readonly #pace: Pace;
+  /** The last tick, if jobs had to wait. `at`: on the clock's elapsedMs. */
+  #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
 
   constructor(options: JobRunnerOptions) {
     this.#options = options;
@@ -115,7 +119,7 @@ export class JobRunner {
   }
 
   /** Starts what is due. Called about once a second, and only while this host is quorate. */
-  tick(signal: AbortSignal): void {
+  tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
     const due: ReplicationJob[] = [];
     this.#pace.keep(this.#options.jobs());
     for (const job of this.#options.jobs()) {
@@ -132,6 +136,8 @@ export class JobRunner {
     const { cluster, namespace } = this.#options;
     const limit = cluster()?.spec.replication.maxParallelRuns ?? Number.POSITIVE_INFINITY;
     let waiting = 0;
+    // A person waits for a run that was asked for, so it comes first.
+    const dueSince = (job: ReplicationJob) => (isAskedFor(job) ? 0 : this.#pace.dueSince(job));
     for (const job of due.sort((a, b) => dueSince(a) - dueSince(b))) {
       // A first copy may take hours. Such runs leave one place to the jobs that keep their copies fresh.
       const places = job.status?.lastSyncTime === undefined ? Math.max(1, limit - 1) : limit;
@@ -139,24 +145,32 @@ export class JobRunner {
       else waiting += 1;
     }
     queued.set({ namespace }, waiting);
+    this.#waiting = waiting === 0 ? undefined : { signal, at };
+  }
+
+  /** Otherwise a host would begin no more than `maxParallelRuns` runs a second, however short they are. */
+  #passOn(): void {
+    const { signal, at = Number.NEGATIVE_INFINITY } = this.#waiting ?? {};
+    if (signal?.aborted === false && this.#options.clock.elapsedMs() - at < TICK_HOLDS_MS) this.tick(signal, at);
   }
 
   /**
    * Sends the last difference of a guest that has just ended here, in place of a run that is under way, and without the job's limit of bandwidth.
+   * @param onRecorded the target has everything, and the job's status says so
    * @returns when the run has ended and is on record
    */
-  async runLast(job: ReplicationJob, signal: AbortSignal): Promise<void> {
+  async runLast(job: ReplicationJob, signal: AbortSignal, onRecorded?: () => void): Promise<void> {
     const { name } = job.metadata;
     while (!signal.aborted && this.#isOurs(job)) {
       const under = this.#running.get(name);
       under?.abort.abort();
-      if (under === undefined) this.#start(job, signal, true);
+      if (under === undefined) this.#start(job, signal, true, onRecorded);
       if (under === undefined && this.#running.has(name)) return this.#running.get(name)?.done;
       await this.#options.clock.sleep(CLAIM_AGAIN_MS, signal).catch(() => undefined);
     }
   }
 
-  #start(job: ReplicationJob, signal: AbortSignal, isLast = false): void {
+  #start(job: ReplicationJob, signal: AbortSignal, isLast = false, onRecorded?: () => void): void {
     const guest = this.#options.guest(job.spec.guestName);
     if (guest?.status?.nodeName !== this.#options.node) return;
     // The guest is bound here but has not started here yet. The newest data are on its last node. A run from here could roll them back.
@@ -169,9 +183,9 @@ export class JobRunner {
     const skipsUnchanged =
       !isAskedFor(job) && (isLast || job.spec.intervalSeconds !== undefined || !this.#isOnTime(job));
     this.#usedTimes.set(job.metadata.name, job.status?.nextSyncTime);
-    this.#begin(job, (stop) =>
-      this.#run(job, guest, AbortSignal.any([signal, stop]), { isLast, skipsUnchanged }).finally(release),
-    );
+    const how = { isLast, skipsUnchanged, onRecorded };
+    const run = (stop: AbortSignal) => this.#run(job, guest, AbortSignal.any([signal, stop]), how).finally(release);
+    this.#begin(job, run, () => this.#passOn());
   }
 
   /**
@@ -241,21 +255,22 @@ export class JobRunner {
       if (job.spec.guestName === guest && targetOf(job) !== target) this.#running.get(job.metadata.name)?.abort.abort();
   }
 
-  /** One run or removal at a time for each job. */
-  #begin(job: ReplicationJob, work: (stop: AbortSignal) => Promise<void>): void {
+  /** One run or removal at a time for each job. @param next follows work that did not throw */
+  #begin(job: ReplicationJob, work: (stop: AbortSignal) => Promise<void>, next?: () => void): void {
     const abort = new AbortController();
     const { name } = job.metadata;
     const done = work(abort.signal)
+      .finally(() => this.#running.delete(name))
+      .then(next)
       .catch((error: unknown) =>
         this.#options.log.error({ job: name, err: classify(error) }, "the status of a replication job was not written"),
-      )
-      .finally(() => this.#running.delete(name));
+      );
     this.#running.set(name, { done, abort });
   }
 
   /** Resolves when no run is under way; to be called after the signal aborted. */
   async idle(): Promise<void> {
-    await Promise.all([...this.#running.values()].map(({ done }) => done));
+    while (this.#running.size > 0) await Promise.all([...this.#running.values()].map(({ done }) => done));
   }
 
   /**
@@ -378,6 +393,7 @@ export class JobRunner {
             const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
             written = withLog(status, lines);
             await this.#write(job, written);
+            how.onRecorded?.();
           },
           onProgress: (progress) => display.sent(progress),
         },
@@ -446,11 +462,6 @@ export class JobRunner {
 
 function isAskedFor({ spec, status }: ReplicationJob): boolean {
   return spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
-}
-
-/** A person waits for a run that was asked for, so it comes first. */
-function dueSince(job: ReplicationJob): number {
-  return isAskedFor(job) ? 0 : Date.parse(job.status?.nextSyncTime ?? "");
 }
 
 function sharedId(id: string): string {

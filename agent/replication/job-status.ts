@@ -130,6 +130,8 @@ export function succeeded(
       guid: first?.id ?? "",
       creationTime: rfc3339(dataMs),
       consistency: success.consistency,
+      // A run that had nothing to send leaves the snapshot as it is.
+      ...(run.snapshot?.name === success.snapshot && run.snapshot),
     }),
     copies: [
       ...others,

@@ -39,6 +39,8 @@ const IDENTITY_EVERY_MS = 30_000;
 const ANSWERS_WITHIN_MS = 3_000;
 /** Afterwards the guest starts elsewhere with an older copy. */
 const LAST_WITHIN_MS = 60_000;
+/** When one target has the last difference, the others get this long, or as long as that took. */
+const OTHERS_WITHIN_MS = 2_000;
 
 /** Both sides of replication on this node. It sends for its jobs and for moves, and it receives copies. */
 export class NodeReplication {
@@ -139,10 +141,16 @@ export class NodeReplication {
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
+    const beganAt = clock.elapsedMs();
+    const first = Promise.withResolvers<void>();
     const send = async (job: ReplicationJob) => {
-      if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest))) await this.#jobs.runLast(job, limit);
+      if (targetOf(job) !== node && (await this.#hasCopy(targetOf(job), guest)))
+        await this.#jobs.runLast(job, limit, first.resolve);
     };
-    await Promise.race([Promise.all(jobs.map(send)), clock.sleep(LAST_WITHIN_MS, limit).catch(() => undefined)]);
+    const wait = (ms: number) => clock.sleep(ms, limit).catch(() => undefined);
+    // One node with all data is enough to go on from, so a slow target must not keep the guest down.
+    const enough = first.promise.then(() => wait(Math.max(OTHERS_WITHIN_MS, clock.elapsedMs() - beganAt)));
+    await Promise.race([Promise.all(jobs.map(send)), enough, wait(LAST_WITHIN_MS)]);
     over.abort();
   }
 

@@ -25,14 +25,23 @@ export class Pace {
     this.#clock = clock;
   }
 
-  /** Its interval is over, or its guest has started, stopped or moved since its last run. After a failure, the controller says when. */
+  /** Its interval is over, or its guest has started, stopped or moved since its last run. */
   isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
     if (spec.suspend || status?.lastAttemptTime === undefined) return false;
     const last = this.#last.get(metadata.uid);
     const changedAt = lastChange(guest);
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
-    if (spec.intervalSeconds === undefined || (last?.hasFailed ?? (status.failCount ?? 0) > 0)) return false;
-    return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= spec.intervalSeconds * 1000 - EARLY_MS;
+    if (spec.intervalSeconds === undefined) return false;
+    // The controller plans earlier retries, but only for a failure that reached the API server.
+    const pauseMs = Math.max(spec.intervalSeconds * 1000, last?.hasFailed ? SHOWN_EVERY_MS : 0);
+    return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
+  }
+
+  /** Since when a job is due, in milliseconds since the epoch. The status of one with an interval is too old to tell. */
+  dueSince({ metadata, spec, status }: ReplicationJob): number {
+    const last = this.#last.get(metadata.uid);
+    if (last === undefined || spec.intervalSeconds === undefined) return Date.parse(status?.nextSyncTime ?? "") || 0;
+    return this.#clock.wallMs() - (this.#clock.elapsedMs() - last.beganAt) + spec.intervalSeconds * 1000;
   }
 
   /** A run begins. @returns whether nobody needs to hear of its success */

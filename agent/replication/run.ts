@@ -43,7 +43,7 @@ export async function replicate(
     return run();
   };
   try {
-    const success = await parts.target.session(() => run().catch(again).catch(again));
+    const success = await parts.target.session(() => run().catch(again).catch(again), signal);
     return { outcome: "Succeeded", ...success, log: log.lines };
   } catch (error) {
     const aborted = new QuorateError("Aborted", `job ${request.job}: the run was aborted`);

@@ -27,8 +27,8 @@ export interface VolumeStream {
  * what it accepts. Runs know nothing else of it.
  */
 export interface ReplicationTarget {
-  /** Does work that makes several calls. They may share a connection. */
-  session<T>(work: () => Promise<T>): Promise<T>;
+  /** Does work that makes several calls. They may share a connection. @param signal aborts each of them */
+  session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T>;
   /** The target's states of these volumes, in their order. */
   describe(volumes: readonly GuestVolume[]): Promise<VolumeState[]>;
   /** Receives one stream. Resolves with the number of bytes when the version is completely and durably stored. */

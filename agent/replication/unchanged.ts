@@ -27,8 +27,8 @@ export async function confirmUnchanged(
     // An agent that tells no stamps takes no confirmation.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
     if (disk?.versions.some(({ id }) => id === last.id) !== true) return undefined;
-    const hasAll = last.stamp.final === true && stamp.final === true && last.stamp.run === stamp.run;
-    if (!hasAll && (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
+    // The storage is asked even about a final copy: somebody may have started the guest by hand, which no run counts.
+    if (last.stamp.run !== stamp.run || (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
     current.push({ ref, last });
   }
   for (const { ref, last } of current) await target.confirm(job, ref, last, stamp);

@@ -1,6 +1,6 @@
 /** The copies that a guest's replication jobs make. Pure. */
 import { type ClusterNode, findCondition, isInFuture, type ReplicationJob } from "../../crds/index.ts";
-import { targetOf } from "../replication/index.ts";
+import { SHOWN_EVERY_SECONDS, targetOf } from "../replication/index.ts";
 
 export interface Copying {
   /** Not being deleted. */
@@ -27,12 +27,14 @@ export function copyTimeOf({ job, target }: Copying): string | undefined {
 export function isUpToDate(each: Copying, nodes: ReadonlyMap<string, ClusterNode>, wallMs: number): boolean {
   const { job, source, target } = each;
   const { sourceNodeName, targetNodeName, nextSyncTime = "" } = job.status ?? {};
+  // Runs by an interval go on without a word in the status.
+  const unheardMs = job.spec.intervalSeconds === undefined ? 0 : SHOWN_EVERY_SECONDS * 1000;
   return (
     copyTimeOf(each) !== undefined &&
     sourceNodeName === source &&
     targetNodeName === target &&
     findCondition(job, "Ready")?.status === "True" &&
-    Date.parse(nextSyncTime) > wallMs &&
+    Date.parse(nextSyncTime) + unheardMs > wallMs &&
     isOnline(nodes.get(target ?? ""))
   );
 }

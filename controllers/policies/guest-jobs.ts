@@ -2,6 +2,7 @@
 import {
   type Cluster,
   type ClusterNode,
+  type DiskInventory,
   type Guest,
   isLeaving,
   isSelected,
@@ -22,6 +23,7 @@ export interface Surroundings {
   readonly cluster: Cluster;
   /** By name. */
   readonly nodes: ReadonlyMap<string, ClusterNode>;
+  readonly inventories: readonly DiskInventory[];
   /** New targets are added to it. */
   readonly load: Load;
   /** Milliseconds since the epoch. */

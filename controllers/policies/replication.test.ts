@@ -45,6 +45,16 @@ describe("a ReplicationPolicy", () => {
     assert.deepEqual(world.written, [], "at rest nothing is written");
   });
 
+  it("with an interval replaces a copy between two writes of the new job's status", () => {
+    const world = started({ intervalSeconds: 5, targets: { count: 2 } });
+    assert.equal(world.jobs()[0]?.spec.intervalSeconds, 5);
+    for (const name of world.names("ReplicationJob"))
+      world.status("ReplicationJob", name, { nextSyncTime: new Date(world.wallMs - 30_000).toISOString() });
+    world.apply(KIND, "web", { guestSelector: WEB, intervalSeconds: 5, targets: { count: 1 } });
+    world.settle();
+    assert.equal(world.jobs().length, 2);
+  });
+
   it("changes its jobs when it is edited, but not what somebody has set on one of them", () => {
     const world = started({ schedule: "*/15" });
     const [one = "", other = ""] = world.names("ReplicationJob");
@@ -229,6 +239,20 @@ describe("a mistake in a selector", () => {
       world.jobs().map(({ spec }) => spec.guestName),
       ["web2"],
       "a copy may be all that is left of it",
+    );
+  });
+
+  it("deletes no job whose source reports a failed storage, though no run has failed yet", () => {
+    const world = started();
+    world.apply(KIND, "web", wrong);
+    world.settle();
+    world.apply("DiskInventory", "n1", {});
+    world.status("DiskInventory", "n1", { storages: [{ name: "tank", state: "Missing" }], disks: [] });
+    world.wallMs += DAY_MS;
+    world.settle();
+    assert.deepEqual(
+      world.jobs().map(({ spec }) => spec.guestName),
+      ["web1"],
     );
   });
 

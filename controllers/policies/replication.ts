@@ -55,7 +55,7 @@ export function planReplication(snapshot: Snapshot, cluster: Cluster, wallMs: nu
 }
 
 function surroundings(
-  { guests, nodes }: Snapshot,
+  { guests, nodes, inventories }: Snapshot,
   cluster: Cluster,
   jobsOf: ReadonlyMap<string, readonly ReplicationJob[]>,
   wallMs: number,
@@ -64,7 +64,7 @@ function surroundings(
   for (const { metadata, status } of guests)
     for (const { source, target } of copyingOf(jobsOf.get(metadata.name) ?? [], status?.nodeName ?? ""))
       if (target !== undefined) load.add(source, target);
-  return { cluster, nodes: new Map(nodes.map((node) => [node.metadata.name, node])), load, wallMs };
+  return { cluster, nodes: new Map(nodes.map((node) => [node.metadata.name, node])), inventories, load, wallMs };
 }
 
 /** Other guests need no copies: they have no disks, or only shared ones. */

@@ -1,5 +1,6 @@
 /** What happens to the jobs of a guest that no ReplicationPolicy selects any more. Pure. */
 import {
+  dataByNode,
   type Guest,
   MANAGERS,
   REPLICATION_JOBS,
@@ -36,7 +37,7 @@ export function planUnselected(
   job: ReplicationJob,
   guests: readonly Guest[],
   policies: readonly ReplicationPolicy[],
-  { nodes, wallMs }: Pick<Surroundings, "nodes" | "wallMs">,
+  { cluster, nodes, inventories, wallMs }: Omit<Surroundings, "load">,
 ): Unselected {
   const { metadata, spec, status } = job;
   const found = guests.find((each) => each.metadata.name === spec.guestName);
@@ -53,8 +54,10 @@ export function planUnselected(
     const work = patch(REPLICATION_JOBS, metadata, { metadata: { uid: metadata.uid, annotations } }, MANAGERS.policies);
     return { ...of, owner, work, removalMs: wallMs + delayMs, isNew: true };
   }
+  const home = found.status?.nodeName ?? "";
+  const data = dataByNode(found, [home], { cluster, inventories, jobs: [job], wallMs }).get(home);
   const isHome =
-    isOnline(nodes.get(found.status?.nodeName ?? "")) && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
+    isOnline(nodes.get(home)) && data?.is === "Newest" && !SOURCE_LACKS_DATA.has(status?.lastRun?.reason ?? "");
   if (wallMs >= sinceMs + delayMs && isHome) return { ...of, owner, work: removeWithCopies(job) };
   return { ...of, owner, work: NOTHING, removalMs: sinceMs + delayMs };
 }

@@ -214,20 +214,17 @@ function scheduled(
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
   const nextSyncTime = Math.max(plan.runAt + delay, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {
-    return {
-      nextSyncTime,
-      ...refuse("SourceOffline", `the agent of ${source}, which sends, is not there; look at ClusterNode "${source}"`),
-    };
+    const message = `the agent of ${source}, which sends, is not there; look at ClusterNode "${source}"`;
+    return { nextSyncTime, ...refuse("SourceOffline", message) };
   }
   if (isAhead) {
     const message = `its last run began at ${status?.lastAttemptTime}, so the clock of ${source} is ahead of that of the controllers, or was; the schedule goes on, and the age of the copy is not known`;
     return { nextSyncTime, ...refuse(CLOCK_AHEAD, message) };
   }
-  if (failCount > 0)
-    return {
-      nextSyncTime,
-      ...refuse(last?.reason ?? "RunFailed", `${why}; it is tried again at ${rfc3339(nextSyncTime * 1000)}`),
-    };
+  if (failCount > 0) {
+    const message = `${why}; it is tried again at ${rfc3339(nextSyncTime * 1000)}`;
+    return { nextSyncTime, ...refuse(last?.reason ?? "RunFailed", message) };
+  }
   const warning = schedule.warnings.length > 0 ? `; ${schedule.warnings.join("; ")}` : "";
   const turned = target === spec.targetNodeName ? "" : `, in the other direction because the guest lives on ${source}`;
   return {

@@ -28,6 +28,12 @@ describe("when a job runs next", () => {
     assert.deepEqual(planJob(job({ lastAttemptTime: 900 }), allOnline), { runAt: 1800 });
     assert.deepEqual(planJob(job({ lastAttemptTime: 100_000 }), allOnline), { runAt: 100_800 });
   });
+  test("an interval replaces the schedule, and shortens the pauses after failures to a minute", () => {
+    const next = (changes: Partial<Job>) => planJob(job({ lastAttemptTime: 1000, ...changes }), allOnline);
+    assert.deepEqual(next({ intervalSeconds: 5 }), { runAt: 1005 });
+    assert.deepEqual(next({ intervalSeconds: 5, failCount: 4 }), { runAt: 1060 });
+    assert.deepEqual(next({ intervalSeconds: 3600, failCount: 1 }), { runAt: 1300 });
+  });
   test("failures at 1000 give retries at 1300, 1900, 2800, 4600 and each half hour", () => {
     let lastAttemptTime = 1000;
     const tries = [1, 2, 3, 4, 5, 6].map((failCount) => {

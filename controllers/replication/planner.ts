@@ -4,6 +4,7 @@
  */
 import { nextRun } from "./calendar.ts";
 import type { Schedule } from "./calendar-grammar.ts";
+import { SHOWN_EVERY_SECONDS } from "./lateness.ts";
 
 export interface Job {
   id: string;
@@ -44,7 +45,8 @@ export function planJob(job: Job, online: (node: string) => boolean): Plan {
   if (job.suspended) return { skip: "Suspended" };
   if (job.target === job.guest.node) return { skip: "TargetIsSource" };
   if (job.failCount > 0) {
-    return online(job.target) ? { runAt: retryAt(job) } : { skip: "TargetOffline" };
+    const latest = job.lastAttemptTime + Math.max(SHOWN_EVERY_SECONDS, job.intervalSeconds ?? Infinity);
+    return online(job.target) ? { runAt: Math.min(retryAt(job), latest) } : { skip: "TargetOffline" };
   }
   if (job.intervalSeconds !== undefined) return { runAt: job.lastAttemptTime + job.intervalSeconds };
   const runAt = nextRun(job.schedule, job.lastAttemptTime, job.timeZone);
