@@ -3,7 +3,7 @@ import { after, before, beforeEach, test } from "node:test";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import type { Host } from "../host/index.ts";
-import { type GuestVolume, snapshotName } from "../storage/index.ts";
+import { type GuestVolume, snapshotName, stampOfRun } from "../storage/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
 import type { ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
@@ -264,3 +264,29 @@ function clockOf(): Clock {
     sleep: (ms, signal) => systemClock.sleep(ms, signal),
   };
 }
+
+test("a run without new data confirms the copy and takes no snapshot; one byte that is not flushed yet is sent", {
+  skip,
+}, async () => {
+  await lab.n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
+  let aheadMs = 0;
+  const clock = { ...clockOf(), wallMs: () => systemClock.wallMs() + aheadMs };
+  const next = async (atRest = false) => {
+    aheadMs += 5_000;
+    const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], skipsUnchanged: true };
+    succeeded(await replicate(request, { ...lab.parts(lab.n1, lab.n2), clock, isAtRest: async () => atRest }));
+    const { name, stamp } = (await lab.n2.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
+    return { name, ...(stamp ?? assert.fail("the copy has no stamp")) };
+  };
+  const [first, idle] = [await next(), await next()];
+  assert.ok(idle.dataTime > first.dataTime && idle.sequence > first.sequence);
+  // ZFS in user space does not count what was written.
+  assert.equal(idle.name === first.name, underTest.name !== "zfs-fuse");
+  await shell(lab.n1, `printf x | dd of=${diskOf(root)} bs=1 seek=3000000 conv=notrunc,nocreat status=none`);
+  assert.notEqual((await next()).name, idle.name);
+  assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+  const last = await next(true);
+  assert.equal(last.final, true);
+  await scribble(lab.n1, root, { mib: 1 });
+  assert.notEqual((await next(true)).name, last.name, "a final copy is not trusted to stay so");
+});

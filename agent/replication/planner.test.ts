@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { fc } from "../../lib/testing/properties.ts";
 import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
-import { leftovers, newestCompleteSet, planCleanup, planVolume } from "./planner.ts";
+import { leftovers, newestCompleteSet, planCleanup, planVolume, stepsOf } from "./planner.ts";
 
 const id = { vmid: 100, volume: "root" };
 const job = "100-0";
@@ -557,4 +557,17 @@ test("neither names nor clocks decide: with any other names and times the base i
       },
     ),
   );
+});
+
+test("large blocks stay whole where only one pool can compress them", () => {
+  const id = { vmid: 100, volume: "root" };
+  const newest = { id: "1", name: "a", order: 1, createdAt: 0, holds: 0 };
+  const side = (...abilities: string[]) => ({ id, exists: true, versions: [], abilities });
+  const formTo = (target) =>
+    stepsOf({ kind: "full", via: [] }, newest, side("Compressed", "LargeBlocks"), target)[0]?.form;
+  assert.deepEqual([side("Compressed"), side("LargeBlocks"), side()].map(formTo), [
+    "Compressed",
+    "LargeBlocks",
+    undefined,
+  ]);
 });

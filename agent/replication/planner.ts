@@ -169,7 +169,9 @@ export function stepsOf(
   source: VolumeState,
   target: VolumeState,
 ): Step[] {
-  const form = source.encrypted ? "Raw" : "Compressed";
+  const form = source.encrypted
+    ? "Raw"
+    : (["Compressed", "LargeBlocks"] as const).find((ability) => bothCan(ability, source, target));
   // A copy that is taken back loses its part of a stream.
   const stays = plan.kind === "full" || plan.beyond === "Nothing" || plan.beyond === "BranchIfWritten";
   const partial = stays && bothCan("Resume", source, target) ? target.partial : undefined;
@@ -180,7 +182,7 @@ export function stepsOf(
     return {
       to,
       ...(from === undefined ? {} : { from }),
-      ...(form === "Raw" || bothCan(form, source, target) ? { form } : {}),
+      ...(form === undefined ? {} : { form }),
       ...(index === 0 && partial?.to === to.id && partial.from === from?.id ? { resumeToken: partial.token } : {}),
       ...(to.job === undefined ? { isForeign: true } : {}),
     };

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
+import { QuorateError } from "../../lib/errors.ts";
 import type { VolumeState } from "../storage/index.ts";
 import { replicate } from "./run.ts";
 import { root, ToyNodes } from "./testing/toy-nodes.ts";
@@ -44,3 +47,35 @@ for (const kind of ["full", "incremental"])
     assert.equal(result.volumes[0]?.kind, kind);
     assert.equal(await nodes.takeOver(n2), "sound");
   });
+
+test("a copy that refuses each difference is set aside only with consent, and everything is sent again", async () => {
+  await using nodes = await ToyNodes.start();
+  const { n1, n2 } = nodes;
+  const parts = nodes.parts(n1, n2, (await nodes.serve(n2)).port);
+  const run = async (settings = {}) => {
+    const result = await replicate({ job: "100-0", source: "n1", target: "n2", volumes: [root], settings }, parts);
+    return result.outcome === "Failed" ? result.reason : result.volumes[0]?.kind;
+  };
+  await run();
+  const receive = parts.target.receive.bind(parts.target);
+  parts.target.receive = (stream) =>
+    stream.step.from ? Promise.reject(new QuorateError("NoCommonBase", "the copy has large blocks")) : receive(stream);
+  await nodes.write(n1, "new");
+  const consent = { setAsideOnNodeName: "n2" };
+  const outcomes = [await run(), await run(), await run(consent), await run(consent)];
+  assert.deepEqual(outcomes, ["NoCommonBase", "NoCommonBase", "Aborted", "full"]);
+  assert.equal(await nodes.takeOver(n2), "new");
+});
+
+test("a run is aborted while its target does not answer", async () => {
+  await using nodes = await ToyNodes.start();
+  const abort = new AbortController();
+  await using silent = createServer((socket) => {
+    socket.resume();
+    abort.abort();
+  });
+  await once(silent.listen(0, "127.0.0.1"), "listening");
+  const parts = nodes.parts(nodes.n1, nodes.n2, (silent.address() as AddressInfo).port);
+  const asked = parts.target.session(() => parts.target.describe([root]), abort.signal);
+  await assert.rejects(asked, { reason: "Aborted" });
+});

@@ -147,6 +147,7 @@ export class VolumeRun {
       return await stream(removes ? { ...step, removesEmpty: true } : step);
     } catch (error) {
       const { reason, message } = classify(error);
+      if (reason === "NoCommonBase" && request.settings?.setAsideOnNodeName === request.target) await this.#setAside();
       if (plan.kind === "incremental" && mayBranch(plan, target) && HAS_MORE.includes(reason))
         await this.#branchOff(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
@@ -159,6 +160,14 @@ export class VolumeRun {
       } else this.#say(`it cannot be resumed, and begins anew: ${message}`);
       return stream(anew);
     }
+  }
+
+  /** Only the stream has shown that no difference fits the copy. */
+  async #setAside(): Promise<never> {
+    const { request, parts } = this.#context;
+    const kept = await parts.target.setAside(request.job, this.ref);
+    const message = `${volumeName(this.ref)}: ${request.target} refused the difference, and keeps its copy as ${kept}; the next run sends everything`;
+    throw new QuorateError("Aborted", message);
   }
 
   async #isStuckAt(token: string): Promise<boolean> {

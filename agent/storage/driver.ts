@@ -7,9 +7,9 @@ import type { Version } from "./version.ts";
 
 /**
  * What not every storage can do. `Resume`: go on with a stream that was cut. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
- * receive blocks as they are stored. `Raw`: the same for encrypted ones.
+ * receive blocks as they are stored. `Raw`: the same for encrypted ones. `LargeBlocks`: at least in their size.
  */
-export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw";
+export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks";
 
 /** The state of one volume on one node. `versions` are in the order of their creation on this node. */
 export interface VolumeState {

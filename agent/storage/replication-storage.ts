@@ -14,7 +14,7 @@ export interface Step {
   readonly from?: VersionRef;
   readonly to: VersionRef;
   /** Both sides have this `Ability`. */
-  readonly form?: "Compressed" | "Raw";
+  readonly form?: "Compressed" | "Raw" | "LargeBlocks";
   /** Only the rest of the target's `partial` is sent. The token comes from there, so `send` does not trust it. */
   readonly resumeToken?: string;
   /** No job made `to`, and the user wants it sent. */

@@ -152,7 +152,7 @@ function targetOf(
         sending(stream),
       );
     },
-    confirm: async (job, volume, version, stamp) => void (await ask({ op: "confirm", job, volume, version, stamp })),
+    confirm: async (job, volume, snapshot, stamp) => void (await ask({ op: "confirm", job, volume, snapshot, stamp })),
     discard: (job, volume, versions) => ask({ op: "discard", job, volume, versions }),
     rollBack: async (job, volume, to) => void (await ask({ op: "roll-back", job, volume, to })),
     branchOff: async (job, volume, to) => (await ask({ op: "branch-off", job, volume, to })).kept,

@@ -70,14 +70,7 @@ export async function answer(
   options: ServedVolumes,
   { receives, plain }: Streams,
 ): Promise<Result> {
-  if (request.op === "describe") {
-    const volumes = request.volumes.map((volume) => located(volume, options));
-    for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
-      await requireAllowed(options.mayList, "be told of", vmid, peer);
-    const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options));
-    return states.map(({ id: _, stamp: _own, ...state }) => state);
-  }
-
+  if (request.op === "describe") return describe(request.volumes, peer, options);
   const volume = located(request.volume, options);
   const job = checkedJob(request.job, volume.vmid);
   const storage = replicationOf(volume, options);
@@ -104,7 +97,7 @@ export async function answer(
       return bytes;
     }
     case "confirm":
-      await exclusively(volume, receives, () => storage.stamp(volume, asStamp(request.stamp), request.version));
+      await exclusively(volume, receives, () => storage.stamp(volume, asStamp(request.stamp), request.snapshot));
       if (request.stamp.final) await options.report?.();
       return {};
     case "discard":
@@ -133,6 +126,14 @@ export async function answer(
       await exclusively(volume, receives, () => storage.remove(volume, job));
       return {};
   }
+}
+
+async function describe(asked: readonly WireVolume[], peer: string, options: ServedVolumes): Promise<Result> {
+  const volumes = asked.map((volume) => located(volume, options));
+  for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
+    await requireAllowed(options.mayList, "be told of", vmid, peer);
+  const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options));
+  return states.map(({ id: _, stamp: _own, ...state }) => state);
 }
 
 /** The volume with its local name. @throws QuorateError GuestNotFound, InvalidName */

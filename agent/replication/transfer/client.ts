@@ -53,6 +53,8 @@ export class TransferClient implements ReplicationTarget {
   /** Making one costs as much as a handshake. */
   #secureContext: SecureContext | undefined;
   #sessions = 0;
+  /** Of the present session. */
+  #signal: AbortSignal | undefined;
   /** Waits for the next call of a session. */
   #idle: (Line & { readonly sinceMs: number }) | undefined;
 
@@ -61,12 +63,14 @@ export class TransferClient implements ReplicationTarget {
     this.#clock = clock;
   }
 
-  async session<T>(work: () => Promise<T>): Promise<T> {
+  async session<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     this.#sessions += 1;
+    this.#signal = signal;
     try {
       return await work();
     } finally {
       this.#sessions -= 1;
+      this.#signal = undefined;
       this.#takeIdle()?.connection.destroy();
     }
   }
@@ -121,7 +125,7 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async confirm(job: JobId, volume: GuestVolume, version: VersionRef, stamp: Stamp): Promise<void> {
-    await this.#ask({ op: "confirm", job, volume, version: refOf(version), stamp });
+    await this.#ask({ op: "confirm", job, volume, snapshot: refOf(version), stamp });
   }
 
   async rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void> {
@@ -141,7 +145,7 @@ export class TransferClient implements ReplicationTarget {
   }
 
   async #ask<Op extends Operation>(request: Request & { readonly op: Op }): Promise<Result<Op>> {
-    return this.#with(undefined, async (connection, dialect) => {
+    return this.#with(this.#signal, async (connection, dialect) => {
       const result = await this.#request(connection, dialect, request);
       return parseResult(request.op, dialect.readResult(request, result));
     });
@@ -229,8 +233,14 @@ export class TransferClient implements ReplicationTarget {
               ),
       });
       const timer = setTimeout(() => fail(unreachable(`no answer within ${CONNECT_WITHIN_MS} ms`)), CONNECT_WITHIN_MS);
-      const fail = (error: Error) => {
+      const onAbort = () => fail(unreachable("the attempt was aborted"));
+      const settle = () => {
         clearTimeout(timer);
+        signal?.removeEventListener("abort", onAbort);
+      };
+      signal?.addEventListener("abort", onAbort, { once: true });
+      const fail = (error: Error) => {
+        settle();
         socket.destroy();
         reject(
           error instanceof QuorateError
@@ -240,7 +250,7 @@ export class TransferClient implements ReplicationTarget {
       };
       socket.once("error", fail);
       socket.once("secureConnect", () => {
-        clearTimeout(timer);
+        settle();
         socket.off("error", fail);
         socket.setKeepAlive(true, 10_000);
         resolve(new Connection(socket, MAX_ANSWER_BYTES));

@@ -62,7 +62,7 @@ const REQUESTS = {
     paced: optional(only(true)),
   }),
   /** The copy's newest version still has all data. Sent only to agents that describe versions with their stamps. */
-  confirm: record({ job: text, volume, version: versionRef, stamp }),
+  confirm: record({ job: text, volume, snapshot: versionRef, stamp }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
   "branch-off": record({ job: text, volume, to: versionRef }),

@@ -106,7 +106,7 @@ export class BtrfsCli {
     }
   }
 
-  /** The transactions in which a subvolume was made, and in which it last changed. A snapshot of it counts as a change. */
+  /** The transactions in which a subvolume was made, and in which it last changed. A snapshot of it may count as a change. */
   async generations(path: string): Promise<{ made: number; changed: number }> {
     const shown = await this.#run("btrfs", "subvolume", "show", path);
     const number = (name: string) => Number(new RegExp(`^\\s*${name}:\\s+(\\d+)$`, "m").exec(shown)?.[1]);

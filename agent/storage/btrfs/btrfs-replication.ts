@@ -62,7 +62,8 @@ export class BtrfsReplication implements ReplicationStorage {
     const [live, last] = await Promise.all(
       [volume.live, volume.version(newest.name)].map((path) => btrfs.generations(path)),
     );
-    if (live === undefined || live.changed !== last?.made) return false;
+    // A snapshot is made as its transaction ends, so each later write has a higher generation.
+    if (live === undefined || last === undefined || !(live.changed <= last.made)) return false;
     if (newest.id === since.id) return true;
     const [from, to] = [volume.version(since.name), volume.version(newest.name)];
     return (await btrfs.writtenBytes(to, from, volume.staging("compare"), true)) === 0;

@@ -36,6 +36,7 @@ const POOL_FEATURES: Readonly<Record<Ability, readonly string[]>> = {
   Cursors: ["bookmarks"],
   Compressed: ["lz4_compress", "zstd_compress", "large_blocks"],
   Raw: ["encryption", "bookmark_v2"],
+  LargeBlocks: ["large_blocks"],
 };
 
 /** What this host's ZFS can do beyond pool version 23. */
@@ -294,6 +295,11 @@ const FAILURES: readonly Failure[] = [
     printed: /key (is )?not loaded|key must be loaded|key load error|key material|passphrase too/i,
     reason: "KeyNotLoaded",
     next: "put the same passphrase into the storage's keyFile on each host, or load the key with zfs load-key",
+  },
+  {
+    printed: /stream requires -L|destination contains large blocks/i,
+    reason: "NoCommonBase",
+    next: "the copy has large blocks, which were split on their way to the source; name the target in spec.setAsideOnNodeName to send everything again",
   },
   {
     printed: /has been modified/i,

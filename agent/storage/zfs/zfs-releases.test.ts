@@ -23,7 +23,7 @@ for (const { release, play } of recordings(import.meta.dirname)) {
     const [{ id, name, job, holds, newestOn } = assert.fail(), users] = state?.versions ?? [];
     assert.deepEqual([state?.guest, job, holds, newestOn], ["u100", "100-2", 1, ["n2", "n3"]]);
     assert.deepEqual([users?.name, users?.job, users?.writtenBytes], ["0", undefined, ofOpenZfs(0)]);
-    assert.deepEqual(state?.abilities, ofOpenZfs(["Resume", "Cursors", "Compressed"]));
+    assert.deepEqual(state?.abilities, ofOpenZfs(["Resume", "Cursors", "Compressed", "LargeBlocks"]));
     assert.deepEqual(
       [missing?.exists, missing?.partial?.to, state?.cursors?.[0]?.id],
       [false, ofOpenZfs(id), ofOpenZfs(id)],

@@ -23,7 +23,7 @@ import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
 import { versionsOf } from "./zfs-state.ts";
 
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
-const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"] };
+const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
 /** Replication on ZFS. Never uses `-F`, so a receive fails rather than destroy anything. */
 export class ZfsReplication implements ReplicationStorage {
