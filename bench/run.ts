@@ -7,6 +7,7 @@ import { classify, QuorateError } from "../lib/errors.ts";
 import { atRest } from "./at-rest.ts";
 import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";
+import { intervals } from "./intervals.ts";
 import { joins } from "./joins.ts";
 import { LOSSES } from "./losses.ts";
 import { manyClusters } from "./many-clusters.ts";
@@ -33,6 +34,8 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options
   idle             what three hosts without guests cost: processor, memory, processes started (root; minutes)
       --seconds N      measured for so long, several times [20]
+  intervals        20 guests that are replicated every 5 seconds, idle and writing: processor, pauses, API writes (root; minutes)
+      --seconds N      measured for so long, three times [60 here]
   joins            seconds until the Nth host has joined, and what corosync costs at rest with so many (root; minutes)
       --hosts N        up to so many [9 here]
       --seconds N      measured for so long at each size [10 here]
@@ -130,6 +133,11 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     const why = whyNoLab();
     if (why === undefined) return idle({ seconds: count("seconds", 20) });
     console.log(`\nidle: not run: ${why}`);
+  },
+  intervals: () => {
+    const why = whyNoLab();
+    if (why === undefined) return intervals({ guests: 20, seconds: count("seconds", 60) });
+    console.log(`\nintervals: not run: ${why}`);
   },
   joins: () => {
     const why = whyNoLab();
