@@ -117,15 +117,13 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "grow-and-shrink": { about: "from three hosts to nine and back", only: labs("grow-and-shrink") },
   procedures: { about: "changes of members while the controllers are killed", only: labs("procedures") },
   "there-and-back": { about: "ten failovers, with every record accounted for", only: labs("there-and-back") },
-<<<<<<< Updated upstream
   "newest-data": {
     about: "the data rules: a power cycle, a shutdown, two failures, a lost pool, a removal",
     only: labs("newest-data"),
-=======
+  },
   "seconds-of-loss": {
     about: "ten power cuts under replication every 5 seconds (QUORATE_ROUNDS=10); needs an idle machine",
     only: labs("seconds-of-loss"),
->>>>>>> Stashed changes
   },
   "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
   endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
