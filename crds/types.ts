@@ -4330,10 +4330,9 @@ export interface HAPolicyStatus {
 }
 
 /**
- * Moves a guest under HA to another node, once. It succeeds or fails once, and is removed an hour later. Make a new
- * one for the next move. Each guest has one move at a time: further Migrations wait, the oldest first. Delete a
- * Migration to cancel it: the guest stays on its node, or is started there again. Once it belongs to the target, it
- * stays there.
+ * Moves a guest to another node, once. It succeeds or fails once, and is removed an hour later. Make a new one for the
+ * next move. Each guest has one move at a time: further Migrations wait, the oldest first. Delete a Migration to
+ * cancel it: the guest stays on its node, or is started there again. Once it belongs to the target, it stays there.
  */
 export interface Migration {
   apiVersion: "quorate.dev/v1alpha1";

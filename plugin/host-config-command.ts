@@ -23,7 +23,11 @@ export function addHostConfig(top: Command): void {
         .argParser(lifetimeOf)
         .default(8760 * HOUR_MS, "8760h"),
     )
-    .option("--timeout <duration>", "longest wait for the certificate, such as 2m", durationOf, 60_000)
+    .addOption(
+      new Option("--timeout <duration>", "longest wait for the certificate, such as 2m")
+        .argParser(durationOf)
+        .default(60_000, "1m"),
+    )
     .action(
       withConnection(async (connection, node: string, { file, server, validFor, timeout }: Flags) => {
         const { writeHostConfig } = await import("./host-config.ts");

@@ -1,4 +1,4 @@
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, Option } from "commander";
 import { CLUSTER_NODES, type DisarmMode, GUESTS } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
@@ -163,7 +163,9 @@ function addGuarding(top: Command): void {
   const waitFlags = (command: Command) =>
     command
       .option("--wait", "stay until it is so", false)
-      .option("--timeout <duration>", "longest wait, such as 2m", durationOf, 120_000);
+      .addOption(
+        new Option("--timeout <duration>", "longest wait, such as 2m").argParser(durationOf).default(120_000, "2m"),
+      );
   waitFlags(
     top
       .command("disarm")

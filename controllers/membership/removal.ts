@@ -72,7 +72,7 @@ function neededFor(
   ofPolicies: readonly KubeObject[],
 ): string | undefined {
   if (guests.length > 0) {
-    return `${naming("guest", guests)} on ${node}: when the node is deleted, guests under HA leave it by themselves; put the others under HA or delete them, or set spec.removalPolicy: Force`;
+    return `${naming("guest", guests)} on ${node}: when the node is deleted, guests under HA or with a run strategy leave it by themselves; migrate or delete the others, or set spec.removalPolicy: Force`;
   }
   if (jobs.length > 0) return `${naming("replication job", jobs)} to ${node}: being removed`;
   if (ofPolicies.length > 0)

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import { DISK_INVENTORIES, GUESTS } from "../../crds/index.ts";
 import { clock, type Format, formatOption, print, show, withConnection } from "../command-line.ts";
 import { durationOf, objectName } from "../connection.ts";
@@ -40,7 +40,11 @@ export function addDisks(top: Command): void {
     .argument("[guest]", "name of the Guest", objectName)
     .option("--vmid <number>", "in place of a name, for a guest whose object is gone", vmidOf)
     .option("--confirm <name>", "the name or the vmid once more")
-    .option("--timeout <duration>", "longest wait for the nodes, such as 2m", durationOf, 120_000)
+    .addOption(
+      new Option("--timeout <duration>", "longest wait for the nodes, such as 2m")
+        .argParser(durationOf)
+        .default(120_000, "2m"),
+    )
     .action(
       withConnection(async (connection, name: string | undefined, { vmid, confirm, timeout }: RemoveFlags) => {
         const removal = {

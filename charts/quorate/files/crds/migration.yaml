@@ -66,9 +66,9 @@ spec:
           title: Migration
           type: object
           description: >-
-            Moves a guest under HA to another node, once. It succeeds or fails once, and is removed an hour later. Make a new one for the next move.
-            Each guest has one move at a time: further Migrations wait, the oldest first. Delete a Migration to cancel it: the guest stays on its
-            node, or is started there again. Once it belongs to the target, it stays there.
+            Moves a guest to another node, once. It succeeds or fails once, and is removed an hour later. Make a new one for the next move. Each guest
+            has one move at a time: further Migrations wait, the oldest first. Delete a Migration to cancel it: the guest stays on its node, or is
+            started there again. Once it belongs to the target, it stays there.
           required:
             - spec
           properties:
