@@ -33,7 +33,7 @@ describe("kubectl describe haresource", { skip }, () => {
       "StateChanged: guest web1: RequestStart -> Started on n1",
       "StateChanged: guest web1: Started -> Fence: its node is lost; it starts elsewhere as soon as that node is proven off",
       "StateChanged: guest web1: Fence -> Recovery: its node is fenced, or lacks its data; it gets another node now",
-      "Recovered: guest web1 of the fenced node n1 is recovered on node n2",
+      "Recovered: guest web1 of node n1 is recovered on node n2",
       "StateChanged: guest web1: Recovery -> Started on n2",
     ];
     await eventually(

@@ -72,11 +72,12 @@ export class SimulatedGuests {
       lastTransitionTime: new Date().toISOString(),
     } as const;
     const kind = spec.machine === undefined ? "Service" : "Machine";
+    const volumes = (spec.volumes ?? []).map(({ name, storageName, size }) => ({ name, storageName, size }));
     await this.#client.applyStatus(
       GUESTS,
       {
         metadata: { namespace: this.#namespace, name },
-        status: { observedGeneration: generation, kind, state, lastNodeName: node, conditions: [ready] },
+        status: { observedGeneration: generation, kind, state, lastNodeName: node, volumes, conditions: [ready] },
       },
       { fieldManager: `quorate-agent-${node}`, force: true },
     );
