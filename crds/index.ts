@@ -105,7 +105,9 @@ export {
   reportLater,
   reportWithoutAge,
   STORE_WENT_BACK_ANNOTATION,
+  saysVacated,
   silencesIn,
+  VACATED_ANNOTATION,
 } from "./node-lease.ts";
 export { bytesOf } from "./quantity.ts";
 export {

@@ -31,6 +31,18 @@ export const GUESTS_ANNOTATION = "quorate.dev/guests";
  */
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
+/**
+ * The beat of a renewal with which the agent said: the guests of this host have ended for a shutdown, and those under HA cannot start. A later
+ * write of any agent has another beat, and so withdraws that unless it repeats it.
+ */
+export const VACATED_ANNOTATION = "quorate.dev/vacated";
+
+export function saysVacated(annotations: Readonly<Record<string, string>> = {}): boolean {
+  return (
+    annotations[VACATED_ANNOTATION] !== undefined && annotations[VACATED_ANNOTATION] === annotations[BEAT_ANNOTATION]
+  );
+}
+
 /** When this agent noticed that the store went back (RFC 3339). Since then it begins nothing. Absent: it has noticed nothing. */
 export const STORE_WENT_BACK_ANNOTATION = "quorate.dev/store-went-back";
 

@@ -240,7 +240,8 @@ export class GuestWatch {
     this.#askedAt = askedAt;
     for (const [name, { endedAt }] of this.#expected)
       if (endedAt !== undefined && endedAt <= askedAt) this.#expected.delete(name);
-    for (const name of this.#intended) if (!this.listed().has(name)) this.#intended.delete(name);
+    const listed = this.listed();
+    for (const name of this.#intended) if (!listed.has(name)) this.#intended.delete(name);
     if ([...states].join() !== before) onChange();
   }
 

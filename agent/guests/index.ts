@@ -19,7 +19,7 @@ export { HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad } from "./node-load.ts";
 export { asUser, HostConfinement, MachineSupport, machineProcess } from "./qemu/index.ts";
-export { serviceProcess } from "./service/index.ts";
+export { StartBar, serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";
 export { activateVolumes } from "./volumes.ts";

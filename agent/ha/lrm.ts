@@ -16,7 +16,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import type { BootFile } from "./boot-file.ts";
-import type { NodeLease } from "./node-lease.ts";
+import type { Beat, NodeLease } from "./node-lease.ts";
 import {
   initialLrmState,
   type LrmEffect,
@@ -64,6 +64,8 @@ export interface LrmOptions {
   readonly lease: NodeLease;
   readonly work: WorkTable;
   readonly bootOrder: Pick<BootFile, "read" | "keep">;
+  /** Keeps others than the agent from starting these guests, also after a reboot. */
+  readonly startBar?: { set(guests: readonly string[]): Promise<void>; lift(): Promise<void> };
   readonly look: () => Promise<LrmSurroundings>;
   /** Reads all objects of guests with quorum, so that `look` is up to date. */
   readonly relist: () => Promise<void>;
@@ -138,7 +140,8 @@ export class Lrm {
   /** This host had no quorum in the last round, and lives by its Lease. */
   #isIsolated = false;
   /** Last effects that have failed so far. The step asks for them only once, when no guest is left. */
-  readonly #owed = new Set<"disarmWatchdog" | "releaseLease">();
+  readonly #owed = new Set<"disarmWatchdog" | "releaseLease" | "vacate">();
+  #isBarred = false;
 
   constructor(options: LrmOptions) {
     this.#options = options;
@@ -249,6 +252,7 @@ export class Lrm {
         const { class: of, kind, subject, data } = event;
         this.#options.log.info({ class: of, kind, subject, ...data }, event.message);
       }
+      if (this.#exitedAt === undefined && (!lease.mayBeVacated || around.hasLeft === true)) await this.#liftBar();
       let again = false;
       for (const effect of result.effects) again = (await this.#apply(effect, around, signal)) || again;
       if (this.#exitedAt !== undefined) await this.#payOwed(around, signal);
@@ -410,6 +414,7 @@ export class Lrm {
         return false;
       case "exit":
         this.#exitedAt ??= this.#options.clock.elapsedMs();
+        if (around.shutdown?.kind !== "agent-restart" && around.processes.size === 0) this.#owed.add("vacate");
         return false;
     }
   }
@@ -417,6 +422,26 @@ export class Lrm {
   async #payOwed(around: Looked, signal: AbortSignal): Promise<void> {
     if (this.#owed.has("disarmWatchdog")) await this.#disarm();
     if (this.#owed.has("releaseLease")) await this.#release(around, signal);
+    if (this.#owed.has("vacate")) await this.#vacate(around, signal);
+  }
+
+  async #liftBar(): Promise<void> {
+    await this.#attempt("let the units of guests start again", async () => {
+      await this.#options.startBar?.lift();
+      return false;
+    });
+  }
+
+  /** Lets the CRM recover the guests if this host returns without an agent. */
+  async #vacate(around: Looked, signal: AbortSignal): Promise<void> {
+    const { lease, startBar } = this.#options;
+    await this.#attempt("say that this host is vacated", async () => {
+      await startBar?.set(Object.keys(around.guests).filter((name) => !around.guests[name]?.withoutHa));
+      this.#isBarred = true;
+      await lease.beat({ ...this.#beat(around), onlyIfFree: true }, signal);
+      this.#owed.delete("vacate");
+      return false;
+    });
   }
 
   async #disarm(): Promise<boolean> {
@@ -475,8 +500,9 @@ export class Lrm {
     return { ...(await this.#options.look()), lookedAt };
   }
 
-  #beat(around: Looked): { annotations: () => Record<string, string> } {
+  #beat(around: Looked): Beat {
     return {
+      hasVacated: this.#isBarred,
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(around.membership, this.#options.clock.elapsedMs() - around.lookedAt),
         [MODE_ANNOTATION]: this.#mode,

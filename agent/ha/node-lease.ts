@@ -2,9 +2,12 @@ import {
   BEAT_ANNOTATION,
   CRM_HOLDER,
   formatBeat,
+  GUESTS_ANNOTATION,
   nodeLeaseName,
   parseBeat,
   STORE_WENT_BACK_ANNOTATION,
+  saysVacated,
+  VACATED_ANNOTATION,
 } from "../../crds/index.ts";
 import {
   ConflictError,
@@ -32,6 +35,8 @@ export interface Beat {
    * others must be able to prove that it is gone. A host that has not joined yet holds none, and may report.
    */
   readonly onlyIfFree?: boolean;
+  /** See `VACATED_ANNOTATION`. */
+  readonly hasVacated?: boolean;
 }
 
 export interface NodeLeaseOptions {
@@ -117,6 +122,11 @@ export class NodeLease {
     return holder === "self" && word === "known" && lost === undefined && wentBackSince === undefined;
   }
 
+  /** The Lease says that this host is vacated, or has not been read. */
+  get mayBeVacated(): boolean {
+    return this.#readAt === undefined || saysVacated(this.#lease?.metadata.annotations);
+  }
+
   /** The holder and the lowest epoch and beat that a read of the Lease must show, if it is as this agent left it. */
   get own(): { holder: string; epoch: number; bootId: string; beat: number } {
     const { epoch = 0, beat = 0 } = this.#past ?? {};
@@ -145,7 +155,9 @@ export class NodeLease {
           `Lease "${this.#key.name}" is held by "${name}", which is not this host: two hosts must not have one name; stop the agent on one of them`,
         );
       }
-      return renewLease(this.#options.client, lease, { annotations: this.#says(beat) }, call);
+      // Until it has quorum, a host that returns stays vacated: its agent may not get that far.
+      const stays = beat.onlyIfFree === true && saysVacated(lease.metadata.annotations);
+      return renewLease(this.#options.client, lease, { annotations: this.#says(beat, stays) }, call);
     }, signal);
   }
 
@@ -253,11 +265,15 @@ export class NodeLease {
   }
 
   /** The annotations that every write contains. */
-  #says(beat: Beat): Record<string, string> {
+  #says(beat: Beat, staysVacated = false): Record<string, string> {
     const { bootId, clock } = this.#options;
+    const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
+    const annotations = beat.annotations();
+    const isVacated = (beat.hasVacated === true || staysVacated) && annotations[GUESTS_ANNOTATION] === "{}";
     return {
-      ...beat.annotations(),
-      [BEAT_ANNOTATION]: formatBeat({ bootId, milliseconds: clock.elapsedMs() }),
+      ...annotations,
+      [BEAT_ANNOTATION]: now,
+      ...(isVacated && { [VACATED_ANNOTATION]: now }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),
     };
   }

@@ -11,14 +11,14 @@ import { applyStatus, type EventRecorder, execute, identityOf, patch, rfc3339 } 
 import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { GuestWatch } from "../guests/index.ts";
-import { StartRefused } from "../guests/index.ts";
+import { StartBar, StartRefused } from "../guests/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
 import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
-import { type CommandResult, Lrm, type LrmSurroundings } from "./lrm.ts";
+import { type CommandResult, Lrm, type LrmOptions, type LrmSurroundings } from "./lrm.ts";
 import { NodeLease } from "./node-lease.ts";
 import { OthersQuorum } from "./others-quorum.ts";
 import { StartGate } from "./start-gate.ts";
@@ -85,6 +85,7 @@ export class NodeLrm {
       lease,
       work: this.#work,
       bootOrder: new BootFile(options.host),
+      startBar: startBar(options),
       look: async () => look(),
       relist: async () => {
         await gate.begin();
@@ -162,6 +163,15 @@ function parametersOf(cluster: Cluster | undefined): LrmParameters {
   if (cluster === undefined) return DEFAULT_LRM_PARAMETERS;
   const { ha, migration } = cluster.spec;
   return { ...DEFAULT_LRM_PARAMETERS, maxWorkers: ha.maxWorkers, maxMoves: migration.maxParallel };
+}
+
+/** Only services have units that others can start. */
+function startBar({ host, caches }: NodeLrmOptions): NonNullable<LrmOptions["startBar"]> {
+  const bar = new StartBar(host);
+  return {
+    set: (names) => bar.set(names.flatMap((name) => caches.guest(name)?.spec.service?.unit ?? [])),
+    lift: () => bar.lift(),
+  };
 }
 
 function strayCare(

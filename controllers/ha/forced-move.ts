@@ -60,7 +60,8 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
     return waits("ClusterNotReady", "it begins when the cluster is quorate, and the controllers know what runs");
   // A member that has lost the disks has refused the start, so the guest does not run there.
   const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
-  if (named(view.nodes, source)?.member === true && !lacksData)
+  const { member, abandoned } = named(view.nodes, source) ?? {};
+  if (member === true && abandoned !== true && !lacksData)
     return failed(
       "SourceOnline",
       `${source} is a member of the cluster, so no data need be lost; migrate without force`,

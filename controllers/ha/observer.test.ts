@@ -11,6 +11,7 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
   STORE_WENT_BACK_ANNOTATION,
+  VACATED_ANNOTATION,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
 import type { Lease } from "../../kube/index.ts";
@@ -410,4 +411,37 @@ test("a Lease that was given back proves a node empty while it names only guests
     return observer.sights(input, 0).get("n1")?.fence.proven;
   };
   assert.deepEqual([isProven("web"), isProven("mail")], [true, false]);
+});
+
+describe("a member whose agent is silent", () => {
+  /** n1 is a member by the reports of n2, and its own Lease stays like this. */
+  function sightAfter(seconds: number, holderIdentity: string, annotations: Record<string, string>) {
+    const watched = new Watched();
+    const lease = { metadata: { name: nodeLeaseName("n1"), annotations }, spec: { holderIdentity } } as Lease;
+    const input = () => ({ ...watched.input, leases: [...watched.input.leases, lease] });
+    for (let second = 0; second <= seconds; second += 1) {
+      watched.renewals.set("n2", { count: second, said: both.n2, ring: "1.2" });
+      watched.observer.look(input(), second * 1000);
+    }
+    const now = seconds * 1000;
+    const { abandoned = false } = watched.observer.sights(input(), now).get("n1") ?? {};
+    return { abandoned, mayBeTaken: watched.observer.confirm("n1", input(), now).proven };
+  }
+  const fenced = { [GUESTS_ANNOTATION]: "{}", [BEAT_ANNOTATION]: "boot:9" };
+  const vacated = { ...fenced, [VACATED_ANNOTATION]: "boot:9" };
+  const stays = { abandoned: false, mayBeTaken: false };
+
+  test("loses its guests after three minutes if it has vacated its host", () => {
+    assert.deepEqual(sightAfter(179, "", vacated), stays);
+    assert.deepEqual(sightAfter(180, "", vacated), { abandoned: true, mayBeTaken: true });
+  });
+
+  test("keeps them if its Lease is only free and empty, as after a fence that left an unguarded guest running", () => {
+    assert.deepEqual(sightAfter(200, "", fenced), stays);
+  });
+
+  test("keeps them if an agent has written or holds the Lease since", () => {
+    assert.deepEqual(sightAfter(200, "", { ...vacated, [BEAT_ANNOTATION]: "next:1" }), stays);
+    assert.deepEqual(sightAfter(200, "n1/boot", vacated), stays);
+  });
 });

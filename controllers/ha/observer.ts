@@ -20,7 +20,7 @@ import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../kube/index
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { leaseOf } from "./objects.ts";
-import { guestsIn } from "./running.ts";
+import { guestsIn, isVacated } from "./running.ts";
 import {
   BY_HAND,
   countedFrom,
@@ -58,6 +58,8 @@ export type OwnTimings = ReadonlyMap<string, GateParameters | undefined>;
 
 /** Three renewals. After a longer silence, the agent's last report no longer counts. */
 const SAYS_MS = 6_000;
+/** How long a host may be back without its agent before its guests are recovered. Safety does not depend on it. */
+const ABANDONED_MS = 180_000;
 
 /**
  * Watches the Leases of one cluster on this process's own clock. Every replica watches, not only the leader. So a new leader has been counting
@@ -71,6 +73,8 @@ export class LeaseObserver {
   #gate: FenceObservations = {};
   /** When a node was last seen as a member, by this replica. */
   readonly #lastMember = new Map<string, Milliseconds>();
+  /** Since when a node is a member with a vacated Lease. */
+  #vacantSince = new Map<string, Milliseconds>();
   #overriddenAt: Milliseconds | undefined;
   /** Node -> when it was last seen in `mayRunOverride`. Time before that proves nothing about it. */
   readonly #overriddenUntil = new Map<string, Milliseconds>();
@@ -109,7 +113,15 @@ export class LeaseObserver {
     const { quorate, members, alive, spokeAt } = currentMembership(this.#observations, now, parameters);
     for (const member of members) this.#lastMember.set(member, now);
     this.#lookForReturn(input.leases, spokeAt, now);
-    this.#verdict = `${quorate}|${[...members].join()}|${[...alive].join()}|${this.returns.join()}`;
+    const vacant = input.leases.filter(isVacated).map(({ metadata }) => nodeOfLease(metadata.name) ?? "");
+    const since = (node: string) => [node, this.#vacantSince.get(node) ?? now] as const;
+    this.#vacantSince = new Map(vacant.filter((node) => members.has(node)).map(since));
+    const abandoned = vacant.filter((node) => this.#isAbandoned(node, input.leases, now));
+    this.#verdict = [quorate, [...members], [...alive], this.returns, abandoned].join("|");
+  }
+
+  #isAbandoned(node: string, leases: readonly Lease[], now: Milliseconds): boolean {
+    return now - (this.#vacantSince.get(node) ?? now) >= ABANDONED_MS && isVacated(leaseOf(node, leases));
   }
 
   /** Signs that the store went back in time, one word for each. A later return has other signs. */
@@ -197,9 +209,10 @@ export class LeaseObserver {
     if (found === undefined || parameters === undefined) return UNSAFE;
     const { nodes, samples } = samplesOf(input);
     const observations = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
-    if (currentMembership(observations, now, parameters).members.has(node))
+    const isMember = currentMembership(observations, now, parameters).members.has(node);
+    if (isMember && !this.#isAbandoned(node, input.leases, now))
       return { proven: false, reasons: [`node ${node} is a member by a report that was just read`] };
-    return this.#fence(found, input, observations, now, false);
+    return this.#fence(found, input, observations, now, isMember);
   }
 
   sights(input: ObserverInput, now: Milliseconds): Map<string, NodeSight> {
@@ -215,6 +228,7 @@ export class LeaseObserver {
           member: isMember,
           agentAlive: alive.has(name),
           fence,
+          ...(!input.quorumOverride && this.#isAbandoned(name, input.leases, now) && { abandoned: true }),
           ...(fenceTime === undefined ? {} : { fenceTime }),
           maySwitchOff: maySwitchOff(node, leaseOf(name, input.leases), {
             isMember,

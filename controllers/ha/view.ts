@@ -50,6 +50,7 @@ export interface NodeSight {
   readonly maySwitchOff?: boolean;
   /** See NodeView. */
   readonly guestsWait?: boolean;
+  readonly abandoned?: boolean;
 }
 
 export interface ViewInput {
@@ -122,6 +123,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(sight?.spokeAt === undefined ? {} : { spokeAt: sight.spokeAt }),
     ...(guests === undefined ? {} : { guests }),
     ...(guests === undefined && listed !== undefined && holder !== "" && { lastGuests: listed }),
+    ...(sight?.abandoned === true && { abandoned: true }),
     hardwareFencing: sight?.maySwitchOff === true,
     ...(sight?.guestsWait === true ? { guestsWait: true } : {}),
     ...(sight?.fenceTime === undefined ? {} : { fenceTime: sight.fenceTime }),

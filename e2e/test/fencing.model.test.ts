@@ -69,6 +69,7 @@ describe("the fencing protocol, model-checked", () => {
     "with reports that are on their way for any time": { FAULTS: 6, WITH_REPORTS: true },
     "with silence as a second proof, and links that lose and delay pings": SILENCE,
     "with hosts that live by their Lease, and give their guests up": LEASE,
+    "with a member whose free Lease is taken": { ...LEASE, WITH_ORDERLY_END: true, FAULTS: 3 },
     "with hosts that live by their Lease, in reports that are on their way for any time": LEASE_REPORTED,
     "with hosts that live by their Lease, silence as a second proof, and a quorum override": {
       ...LEASE,
@@ -155,6 +156,11 @@ describe("the fencing protocol, model-checked", () => {
     "the Lease is taken before a host that lives by it is reset": { ...LEASE, L: 3 },
     "a renewal counts from when the keeper hears of it": { ...LEASE, BREAK_COUNT_FROM_WORD: true },
     "a host gives its Lease back before its guest has ended": { ...LEASE, BREAK_FREE_BEFORE_END: true },
+    "a member's free Lease is taken though it names the guest": {
+      ...LEASE,
+      WITH_ORDERLY_END: true,
+      BREAK_FREE_WITH_GUEST: true,
+    },
     "words count from before the last renewal has run out": { ...LEASE_REPORTED, BREAK_WORDS_BEFORE_L: true },
     "a thawed corosync is believed at once": { W: 4, BREAK_BELIEVE_AFTER_GAP: true },
     "the guest starts before the watchdog is armed": { BREAK_START_BEFORE_ARM: true },

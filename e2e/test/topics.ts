@@ -125,6 +125,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "ten power cuts under replication every 5 seconds (QUORATE_ROUNDS=10); needs an idle machine",
     only: labs("seconds-of-loss"),
   },
+  "no-agent": { about: "a host that returns from a reboot without its agent", only: labs("no-agent") },
   "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
   endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages") },

@@ -15,7 +15,7 @@ import { invalid } from "../names.ts";
 import { UNIT_FAILED, UNIT_IS_ALIAS, unitEnabled } from "../unit-faults.ts";
 import { HostUnits, type UnitStatus } from "../units.ts";
 import { CrashLoops } from "./crash-loops.ts";
-import { serviceProcess } from "./shape.ts";
+import { serviceProcess, UNIT } from "./shape.ts";
 
 /**
  * Holds a file for each unit that ran here as a guest in this boot. The file is named after the unit and contains `namespace/name` of the Guest.
@@ -211,8 +211,6 @@ async function markedServices(host: Host): Promise<string[]> {
 function unitTaken(unit: string, owner: string, guest: string): string {
   return `unit ${unit} is that of Guest "${owner}", which is older than "${guest}"; two Guests of one unit would start it twice. Delete one of them`;
 }
-
-const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.service$/;
 
 /** @throws QuorateError InvalidDefinition */
 function serviceUnit({ unit, name }: GuestProcess): string {

@@ -1,5 +1,7 @@
 import type { GuestKey, GuestProcess, GuestShape } from "../driver.ts";
 
+export const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.service$/;
+
 export function serviceProcess({ namespace, name }: GuestKey, unit: string): GuestProcess {
   return { namespace, name, driver: "Service", unit };
 }

@@ -557,6 +557,14 @@ inline giveUp() {
      guestA = false;
 #endif
      isFree = true; epochA = 0; holdsBoot = false
+#ifdef WITH_ORDERLY_END
+  /* A reboot in order: the Lease is vacated. The host stays a member, its agent may return at any time or never, and the CRM takes the free Lease meanwhile. */
+  :: apiA && agentRuns && awake && epochA != 0 && !lost && !takenByCrm && guestA && quorateA ->
+#ifndef BREAK_FREE_WITH_GUEST
+     guestA = false;
+#endif
+     isFree = true; epochA = 0; holdsBoot = false
+#endif
   :: skip
   fi
 }

@@ -32,7 +32,13 @@ function waitForProof({ id, record: { node } }: Case, world: World): Change {
 function isGuarded({ record, view }: Case, world: World): boolean {
   if (!world.policy.guardedGuestsOnly || record.guarded === true || world.armed.has(record.node)) return true;
   const answer = answerOf(record, view.result);
-  return (answer !== undefined && guards(answer)) || named(world.view.nodes, record.node)?.fence.confirmedOff === true;
+  return (answer !== undefined && guards(answer)) || isKnownEmpty(record.node, world);
+}
+
+/** No guest under HA runs on the node, whatever its watchdog does. */
+function isKnownEmpty(node: string, world: World): boolean {
+  const view = named(world.view.nodes, node);
+  return view?.fence.confirmedOff === true || view?.abandoned === true;
 }
 
 /** Without an agent on its node, the guest waits. */
@@ -52,10 +58,11 @@ export function freezeForRestart({ record }: Case, world: World): Change | undef
 
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
-/** For a frozen guest, time proves nothing. It is fenced only when its host is known to be off. */
+/** For a frozen guest, time proves nothing. It is fenced only when its host is known to be off, or to run nothing. */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
-  const isOff = named(world.view.nodes, guest.record.node)?.fence.confirmedOff === true;
-  return isOff && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
+  return isKnownEmpty(guest.record.node, world) && world.cluster.disarm === undefined
+    ? fenceWithNode(guest, world)
+    : undefined;
 }
 
 /** A frozen guest goes on when its agent is back. */

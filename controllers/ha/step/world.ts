@@ -72,7 +72,8 @@ export function isLost(world: World, node: string): boolean {
   if (record.state === "Fence") return world.policy.fenceCoversMembers || !view.member;
   const away = !view.member && world.now - record.lastOnline >= world.parameters.fenceDelay;
   if (!world.policy.lostOnlyWithProof) return away;
-  return view.lease === "crm" || (!view.member && view.fence.proven) || (view.hardwareFencing && away);
+  if (view.lease === "crm" || view.abandoned === true) return true;
+  return (!view.member && view.fence.proven) || (view.hardwareFencing && away);
 }
 
 /** Whether guests move away from the node because it leaves the cluster. False: it is too early, see `leaveDelay`. Undefined: it stays. */
