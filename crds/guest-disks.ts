@@ -26,6 +26,11 @@ export function volumesOf({ spec: { volumes = [], machine }, status }: Guest): r
   return [...volumes, ...state];
 }
 
+/** The uids that a guest's disks may record. Disks of early releases record none. */
+export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
+  return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
+}
+
 /** Whether the guest has had disks before. Its status says so, or, if that was lost, its annotation. */
 export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;

@@ -1,5 +1,5 @@
 /** Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a start all ask here. Pure. */
-import { isNewestOn, newVolumes, volumesOf } from "./guest-disks.ts";
+import { isNewestOn, newVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "./types.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -38,7 +38,7 @@ export type NodeData = UsableData | NoData;
 /** The time of a copy that was stamped by a clock that was ahead. It can be used, but it is older than any limit. */
 export const UNKNOWN_TIME = 1;
 
-const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
+export const NEWEST: UsableData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
 /** More than the snapshots of any run. */
 const RUN_RANKS = 2 ** 32;
 
@@ -128,11 +128,13 @@ function isSameMoment(a: DiskReport, b: DiskReport): boolean {
 const byVmid = new WeakMap<readonly DiskReport[], ReadonlyMap<number, DiskReport[]>>();
 
 /** A vmid may be used again, so the uid must match too. */
-function disksOf({ metadata, status }: Guest, disks: readonly DiskReport[]): DiskReport[] {
+function disksOf(guest: Guest, disks: readonly DiskReport[]): DiskReport[] {
   const grouped = byVmid.get(disks) ?? Map.groupBy(disks, ({ vmid }) => vmid);
   byVmid.set(disks, grouped);
-  const uids = [undefined, metadata.uid, ...(status?.adoptedFrom ?? [])];
-  return (grouped.get(status?.vmid ?? 0) ?? []).filter(({ uid, role }) => role !== "Branch" && uids.includes(uid));
+  const uids = uidsOf(guest);
+  return (grouped.get(guest.status?.vmid ?? 0) ?? []).filter(
+    ({ uid, role }) => role !== "Branch" && uids.includes(uid),
+  );
 }
 
 /** A job's lastSyncTime would not do: it is about the node that the job copies to at present. */

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { clock, print, withConnection } from "./command-line.ts";
-import { durationOf, objectName } from "./connection.ts";
+import { durationOf, objectName, timeoutOption } from "./connection.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -23,11 +23,7 @@ export function addHostConfig(top: Command): void {
         .argParser(lifetimeOf)
         .default(8760 * HOUR_MS, "8760h"),
     )
-    .addOption(
-      new Option("--timeout <duration>", "longest wait for the certificate, such as 2m")
-        .argParser(durationOf)
-        .default(60_000, "1m"),
-    )
+    .addOption(timeoutOption("longest wait for the certificate, such as 2m", "1m"))
     .action(
       withConnection(async (connection, node: string, { file, server, validFor, timeout }: Flags) => {
         const { writeHostConfig } = await import("./host-config.ts");

@@ -1,9 +1,9 @@
-import { Command, CommanderError, Option } from "commander";
+import { Command, CommanderError } from "commander";
 import { CLUSTER_NODES, type DisarmMode, GUESTS } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
 import { confirmOff } from "./confirm-off.ts";
-import { addConnectionFlags, type Connection, durationOf, objectName } from "./connection.ts";
+import { addConnectionFlags, type Connection, durationOf, objectName, timeoutOption } from "./connection.ts";
 import { consent } from "./consent.ts";
 import { addConsoles } from "./console/command.ts";
 import { addCreating } from "./create/index.ts";
@@ -161,11 +161,7 @@ async function migrate(
 
 function addGuarding(top: Command): void {
   const waitFlags = (command: Command) =>
-    command
-      .option("--wait", "stay until it is so", false)
-      .addOption(
-        new Option("--timeout <duration>", "longest wait, such as 2m").argParser(durationOf).default(120_000, "2m"),
-      );
+    command.option("--wait", "stay until it is so", false).addOption(timeoutOption("longest wait, such as 2m", "2m"));
   waitFlags(
     top
       .command("disarm")

@@ -33,6 +33,19 @@ describe("kubectl quorate simulate", () => {
     assert.match(simulate({ drain: ["n1", "n2"] }), /^web1 +n1 +n3 +Moved/m);
   });
 
+  it("moves a guest without HA off a drained host only if it has a run strategy", () => {
+    const command = { uid: "a.1", action: "Start" };
+    const lifecycle = { state: "Started", nodeName: "n2", command };
+    const always = (drafts) =>
+      changed(drafts, "Guest", "db1", ({ spec, status }) => ({
+        spec: { ...spec, runStrategy: "Always" },
+        status: { ...status, lifecycle },
+      }));
+    assert.match(simulate({ drain: ["n2"] }), /^db1 +n2 +- +Stays/m);
+    assert.match(simulate({ drain: ["n2"] }, always), /^db1 +n2 +n3 +Moved/m);
+    assert.match(simulate({ lose: ["n2"] }, always), /^db1 +n2 +- +Down +- +it is not under HA$/m);
+  });
+
   it("names a node that would lack memory", () => {
     assert.match(
       simulate({ lose: ["n1"] }, withSmallNode),

@@ -192,7 +192,7 @@ export class Inventory {
       if (isAll) this.#advanced.clear();
       try {
         await Promise.all(this.#local().map(({ sight, driver }) => sight.read(driver, false)));
-        const disks = this.#reports(caches.guests()).slice(0, MOST_DISKS);
+        const disks = this.#reports(caches.guests());
         // A check of the pools must not turn into a report of each copy that has advanced.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
         if (!isAll && isSame && isDeepStrictEqual(this.storages, this.#written?.status?.storages)) return;
@@ -260,14 +260,25 @@ function statusOf(
 ): DiskInventoryStatus {
   const count = (role: DiskReport["role"]) => disks.filter((disk) => disk.role === role).length;
   const failed = storages.find(({ state }) => state !== "Available");
+  const cut = {
+    status: "False",
+    reason: "TooManyDisks",
+    message: `the node has ${disks.length} disks, copies and branches, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`,
+  } as const;
+  const isCut = disks.length > MOST_DISKS;
   const ready = failed
     ? ({ status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` } as const)
-    : ({ status: "True", reason: "Reported", message: "all storages were read" } as const);
+    : isCut
+      ? cut
+      : ({ status: "True", reason: "Reported", message: "all storages were read" } as const);
   const { generation = 1 } = before?.metadata ?? {};
   return {
     summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
     storages,
-    disks,
+    // Branches go first: no guest starts from them.
+    disks: isCut
+      ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
+      : disks,
     conditions: [conditionOf({ type: "Ready", ...ready }, before?.status?.conditions, generation, wall)],
   };
 }

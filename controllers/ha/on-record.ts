@@ -1,5 +1,12 @@
 /** The input of a step from the objects alone, for those who watch no Leases: the first placement, and the plugin's explanations. Pure. */
-import { type ClusterNode, findCondition, type Guest, type HAResource, NOT_CONFIRMED } from "../../crds/index.ts";
+import {
+  type ClusterNode,
+  findCondition,
+  type Guest,
+  type HAResource,
+  NOT_CONFIRMED,
+  resourcesOf,
+} from "../../crds/index.ts";
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
@@ -7,14 +14,14 @@ import { crmView, type NodeSight } from "./view.ts";
 
 /** The view has every guest, also those without a node or an HAResource. */
 export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmState; view: CrmView } {
-  const resources = new Map(stored.resources.map((resource) => [resource.metadata.name, resource]));
+  const resources = new Map(resourcesOf(stored).map((resource) => [resource.metadata.name, resource]));
   const objects = {
     ...stored,
     nodes: stored.nodes.map(withMaintenance),
     // Without the ages of Leases, the guests that they name prove nothing.
     leases: [],
     guests: stored.guests.map((guest) => ({ ...guest, status: { nodeName: "", ...guest.status } })),
-    resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? withoutHa(guest)),
+    resources: stored.guests.map((guest) => resources.get(guest.metadata.name) ?? unplaced(guest)),
   };
   const view = crmView({
     objects,
@@ -50,7 +57,7 @@ function lostAt(node: string, guests: readonly Guest[]): number | undefined {
   return lost && Date.parse(findCondition(lost, "Ready")?.lastTransitionTime ?? "");
 }
 
-function withoutHa({ metadata: { name } }: Guest): HAResource {
+function unplaced({ metadata: { name } }: Guest): HAResource {
   const spec = { state: "Ignored", maxRestarts: 0, maxRelocations: 0, recoveryPriority: 0 };
   return { metadata: { name }, spec } as HAResource;
 }

@@ -1,5 +1,5 @@
 /** Plays the loss or the drain of hosts through the CRM's step, with agents that carry out every command. Pure. */
-import { bytesOf, type NodeData } from "../../crds/index.ts";
+import { bytesOf, NEWEST, UNKNOWN_TIME } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { ClusterObjects } from "./objects.ts";
 import {
@@ -57,7 +57,6 @@ interface Moment {
 /** A recovery, a failback and the moves of its partners take fewer. */
 const MOST_STEPS = 64;
 const STEP_MS = 10_000;
-const NEWEST: NodeData = { is: "Newest", rank: Infinity, time: Infinity, chosen: { newest: true } };
 
 /** @param present as `onRecord` makes it of the objects */
 export function whatIf(objects: ClusterObjects, present: Moment, supposed: Supposition, wallMs: number): Forecast {
@@ -74,13 +73,14 @@ export function whatIf(objects: ClusterObjects, present: Moment, supposed: Suppo
     const isLost = supposed.lose.includes(from);
     if (to !== from) {
       const time = ages.get(guest) ?? Infinity;
-      const age = time > 1 && { ageOfDataSeconds: Math.max(0, Math.round((wallMs - time) / 1000)) };
+      const age = time !== UNKNOWN_TIME && { ageOfDataSeconds: Math.max(0, Math.round((wallMs - time) / 1000)) };
       return [{ guest, from, to, ...(isLost ? { outcome: "Recovered", ...age } : { outcome: "Moved" }) }];
     }
     if (!isLost && !supposed.drain.includes(from)) return [];
     const stays = { guest, from, outcome: isLost ? "Down" : "Stays" } as const;
     const isUnderHa = objects.resources.some((one) => one.metadata.name === guest && one.spec.state !== "Ignored");
-    if (record === undefined || (isLost && !isUnderHa)) return [{ ...stays, reason: "NotUnderHA" }];
+    const isUnmovable = record === undefined || named(present.view.guests, guest)?.withoutHa === "Unset";
+    if (isUnmovable || (isLost && !isUnderHa)) return [{ ...stays, reason: "NotUnderHA" }];
     if (!quorate) return [{ ...stays, reason: "NoQuorum" }];
     if (isLost && record.state !== "Recovery") return [{ ...stays, reason: "NotGuarded" }];
     const verdicts = [...place(guest, record, isLost ? "recover" : "stay", world).verdicts()];

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { dump } from "js-yaml";
 import type { Guest } from "../../crds/index.ts";
 import { clock, type Format, formatOption, print, tellProblem, withConnection } from "../command-line.ts";
-import { type Connection, durationOf, objectName } from "../connection.ts";
+import { type Connection, objectName, timeoutOption } from "../connection.ts";
 import { EXIT, usageError } from "../failures.ts";
 import { printerOn } from "../printer.ts";
 import { check } from "./checks.ts";
@@ -53,7 +53,7 @@ export function addCreating(top: Command): void {
     .option("--dry-run", "check everything, and create nothing; with -o, print the objects")
     .addOption(formatOption())
     .option("--no-wait", "return as soon as the objects exist")
-    .addOption(new Option("--timeout <duration>", "longest wait").argParser(durationOf).default(30 * 60_000, "30m"))
+    .addOption(timeoutOption("longest wait", "30m"))
     .action(withConnection(createGuest));
 }
 

@@ -1,7 +1,7 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, InvalidArgumentError } from "commander";
 import { DISK_INVENTORIES, GUESTS } from "../../crds/index.ts";
 import { clock, type Format, formatOption, print, show, withConnection } from "../command-line.ts";
-import { durationOf, objectName } from "../connection.ts";
+import { objectName, timeoutOption } from "../connection.ts";
 import { notFound, usageError } from "../failures.ts";
 import { listDisks, showDisks } from "./list.ts";
 import { removeGuest, removeUnowned } from "./remove.ts";
@@ -40,11 +40,7 @@ export function addDisks(top: Command): void {
     .argument("[guest]", "name of the Guest", objectName)
     .option("--vmid <number>", "in place of a name, for a guest whose object is gone", vmidOf)
     .option("--confirm <name>", "the name or the vmid once more")
-    .addOption(
-      new Option("--timeout <duration>", "longest wait for the nodes, such as 2m")
-        .argParser(durationOf)
-        .default(120_000, "2m"),
-    )
+    .addOption(timeoutOption("longest wait for the nodes, such as 2m", "2m"))
     .action(
       withConnection(async (connection, name: string | undefined, { vmid, confirm, timeout }: RemoveFlags) => {
         const removal = {

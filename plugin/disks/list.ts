@@ -1,4 +1,4 @@
-import type { DiskInventory, DiskReport, Guest } from "../../crds/index.ts";
+import { type DiskInventory, type DiskReport, type Guest, uidsOf } from "../../crds/index.ts";
 import { ageOf } from "../age.ts";
 import type { Look } from "../show-status.ts";
 import { table } from "../table.ts";
@@ -9,11 +9,6 @@ export interface ListedDisk extends DiskReport {
   readonly guestName?: string;
   /** Its node is to destroy it. */
   readonly removing?: true;
-}
-
-/** The uids that a guest's disks may record. Disks of early releases record none. */
-export function uidsOf({ metadata, status }: Guest): (string | undefined)[] {
-  return [metadata.uid, ...(status?.adoptedFrom ?? []), undefined];
 }
 
 export function listDisks(inventories: readonly DiskInventory[], guests: readonly Guest[]): ListedDisk[] {
