@@ -1,2 +1,3 @@
 /** `kubectl quorate create guest`: from an image to a machine that runs. */
 export { addCreating } from "./command.ts";
+export { GUEST_LABEL } from "./objects.ts";

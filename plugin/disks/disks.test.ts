@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CLUSTER_NODES, CLUSTERS, DISK_INVENTORIES, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTERS,
+  DISK_INVENTORIES,
+  GUESTS,
+  HA_RESOURCES,
+  REPLICATION_JOBS,
+  REPLICATION_POLICIES,
+} from "../../crds/index.ts";
 import type { KubeObject, ResourceType } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/manual-clock.ts";
 import { MemoryApi } from "../../simulator/api/memory-api.ts";
@@ -26,6 +34,10 @@ async function lab(state = "Stopped") {
   await put(HA_RESOURCES, "web1", { state: "Stopped" });
   await put(REPLICATION_JOBS, "web1.n2", { guestName: "web1" });
   await put(REPLICATION_JOBS, "db.n2", { guestName: "db" });
+  for (const name of ["web1", "all"]) {
+    const metadata = { namespace, name, labels: { "quorate.dev/guest": "web1" } };
+    await client.create(REPLICATION_POLICIES, { metadata, spec: {} } as never);
+  }
   const disk = { vmid: 100, volume: "root", storageName: "tank", role: "Copy", uid };
   const held = { n1: [disk, { ...disk, vmid: 101, uid: undefined }], n2: [{ ...disk, uid: "earlier" }], n3: [disk] };
   for (const [name, disks] of Object.entries(held)) {
@@ -90,6 +102,10 @@ test("a removal deletes the guest's objects, asks all nodes, and stays in force 
   assert.deepEqual(
     left.map(({ metadata }) => metadata.name),
     ["db.n2"],
+  );
+  assert.deepEqual(
+    (await all(REPLICATION_POLICIES)).map(({ metadata }) => metadata.name),
+    ["all"],
   );
 });
 

@@ -11,14 +11,27 @@ import {
   implicitResource,
   RECOVERY_POINTS,
   REPLICATION_JOBS,
+  REPLICATION_POLICIES,
+  uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
-import { ConflictError, execute, type KubeApi, NotFoundError, remove, type Write } from "../../kube/index.ts";
+import {
+  ConflictError,
+  execute,
+  ForbiddenError,
+  type KubeApi,
+  NotFoundError,
+  type ResourceType,
+  remove,
+  SECRETS,
+  type Write,
+} from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../cluster-view.ts";
+import { GUEST_LABEL } from "../create/index.ts";
 import { usageError } from "../failures.ts";
-import { listDisks, uidsOf } from "./list.ts";
+import { listDisks } from "./list.ts";
 
 export interface Removal {
   readonly client: KubeApi;
@@ -50,10 +63,8 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
       "NotStopped",
       `${name} runs, or is to run; first: kubectl quorate stop ${name} -n ${namespace}`,
     );
-  requireUnused(
-    vmid,
-    guests.filter((other) => other !== guest),
-  );
+  const others = guests.filter((other) => other !== guest);
+  requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
   const disks = listDisks(inventories, [guest]).filter(({ guestName }) => guestName === name);
   requireConfirmed(name, disks, removal);
@@ -67,12 +78,42 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     ...jobs.filter(({ spec }) => spec.guestName === name).map((job) => remove(REPLICATION_JOBS, job)),
   ]);
   say(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
+  await removeCompanions(name, others, removal);
   for (const folder of shared) say(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
   // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
   const uidsOn = (node: string) =>
     uidsOf(guest).filter((uid) => uid !== undefined || disks.some((disk) => disk.nodeName === node && !disk.uid));
   await destroy(vmid, uidsOn, removal);
+}
+
+/** The ReplicationPolicy and the Secret that `create guest` has made, unless another guest uses them. */
+async function removeCompanions(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
+  const { client, namespace, say } = removal;
+  const secretName = `${name}-cloud-init`;
+  const isShared = others.some(({ metadata, spec }) => {
+    const { password, userData, networkData } = spec.machine?.cloudInit ?? {};
+    return (
+      metadata.labels?.[GUEST_LABEL] === name ||
+      [password, userData, networkData].some((from) => from?.secretName === secretName)
+    );
+  });
+  if (isShared) return;
+  const companions: [ResourceType, string][] = [
+    [REPLICATION_POLICIES, name],
+    [SECRETS, secretName],
+  ];
+  for (const [type, named] of companions) {
+    try {
+      const found = await client.get(type, { namespace, name: named });
+      if (found?.metadata.labels?.[GUEST_LABEL] !== name) continue;
+      await deleteAll(client, [remove(type, found)]);
+      say(`${name}: its ${type.kind} is deleted`);
+    } catch (error) {
+      if (!(error instanceof ForbiddenError)) throw error;
+      say(`${name}: you may not delete its ${type.kind} "${named}"; if there is one, it stays`);
+    }
+  }
 }
 
 /** Removes the disks of a guest whose object is gone. @throws QuorateError NotOurs, NothingSelected, Usage, NotAllDone */
