@@ -9,7 +9,16 @@ import { createHash } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { ensureDebianGuest, findLab, type LabHost, labUp, run, tearDown, waitFor } from "../lab/index.ts";
+import {
+  ensureDebianGuest,
+  ensureHostPackages,
+  findLab,
+  type LabHost,
+  labUp,
+  run,
+  tearDown,
+  waitFor,
+} from "../lab/index.ts";
 import { Installed } from "../lab/installed/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { classify } from "../lib/errors.ts";
@@ -69,6 +78,10 @@ async function setUp(): Promise<Installed> {
     say(`the lab "${name}" of an earlier demo is up: it is ended first`);
     await tearDown(name);
   }
+  // Its step reports a failure. Until then it is made beside the lab.
+  await ensureHostPackages(progress);
+  const disk = imageUrl === "" ? ensureDebianGuest(progress).then((guest) => guest.disk) : download(imageUrl);
+  disk.catch(() => undefined);
   const lab = await step("three hosts and a control plane (built and installed where missing)", () =>
     labUp({ hosts: 3, name, services: isPair, prebuilt: true, onReset: { reboot: false, delaySeconds: 0 }, progress }),
   );
@@ -76,8 +89,7 @@ async function setUp(): Promise<Installed> {
     Installed.install(lab, { progress, values: isPair ? ["qnetd.enabled=true"] : [] }),
   );
   await step(`the GuestImage ${image}, on the lab's web server`, async () => {
-    const file = imageUrl === "" ? (await ensureDebianGuest(progress)).disk : await download(imageUrl);
-    await installed.offerImage(image, file);
+    await installed.offerImage(image, await disk);
   });
   await step(`the Cluster and its nodes from ${folder}/, until corosync is quorate`, async () => {
     await installed.applyExamples((object) => (["Cluster", "ClusterNode"].includes(object.kind) ? object : undefined), {

@@ -98,11 +98,15 @@ async function ensureParts(
   packages: readonly string[] | undefined,
   progress: Progress,
 ): Promise<HostParts & { watchdog: string }> {
-  const programs = await ensureBinaries(programsOf(record), progress);
+  // Debian's installer uses one core, and waits for the network.
+  const [programs, debianRoot] = await Promise.all([
+    ensureBinaries(programsOf(record), progress),
+    ensureDebianRoot(progress, packages),
+  ]);
   return {
     programs,
     watchdog: await ensureGoProgram("watchdog", progress),
-    debianRoot: await ensureDebianRoot(progress, packages),
+    debianRoot,
     guestImages: await ensureGuestImages(progress),
     pauseImage: await ensurePauseImage(),
   };
