@@ -85,7 +85,7 @@ describe("the rules of the house", () => {
         /^crds\/index\.ts$/,
         /^lib\/(errors|clock|log|named)\.ts$/,
         /^node:/,
-        /^(@kubernetes\/client-node|js-yaml|prom-client|ws)$/,
+        /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client|ws)$/,
       ],
       because: "it knows the Kubernetes API, and nothing of what is decided",
     },

@@ -69,5 +69,5 @@ test("no part loads a package by itself: in the bundle its names may be one leve
   const sources = globSync(parts, { cwd: root }).filter((file) => !file.endsWith(".test.ts"));
   assert.ok(sources.length > 300);
   const alone = sources.filter((file) => /\bimport\("(?!\.|node:)/.test(readFileSync(join(root, file), "utf8")));
-  assert.deepEqual(alone, []);
+  assert.deepEqual(alone, ["kube/kubeconfig.ts"], "the bundle replaces this one");
 });

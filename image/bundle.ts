@@ -57,16 +57,15 @@ const checkoutParts: Plugin = {
   },
 };
 
-/**
- * Of client-node only what reads a kubeconfig and signs in is taken (kube/credentials.ts). Its clients, and the HTTP library that is only
- * for them, are four fifths of it and would take each agent some 30 MB of its host's memory.
- */
+/** Does at build time what kube/kubeconfig.ts does when it is loaded. */
 const kubeconfigAlone: Plugin = {
   name: "kubeconfig-alone",
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^@kubernetes\/client-node$/ }, () => ({
-      path: join(repository, "node_modules/@kubernetes/client-node/dist/config.js"),
-    }));
+    onResolve({ filter: /^\.\/kubeconfig\.ts$/ }, ({ resolveDir }) =>
+      resolveDir === join(repository, "kube")
+        ? { path: join(repository, "node_modules/@kubernetes/client-node/dist/config.js") }
+        : undefined,
+    );
     onResolve({ filter: /^(undici|\.\/gen\/index\.js)$/ }, ({ path, importer }) =>
       importer.endsWith("/@kubernetes/client-node/dist/config.js") ? { path, namespace: "left-out" } : undefined,
     );

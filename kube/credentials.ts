@@ -4,10 +4,10 @@ import http from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
-import { type Cluster, KubeConfig } from "@kubernetes/client-node";
 import { load } from "js-yaml";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
+import { type Cluster, KubeConfig } from "./kubeconfig.ts";
 
 /** Where to connect and as whom, at this moment. */
 export interface Target {

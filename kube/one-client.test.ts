@@ -8,7 +8,7 @@ const root = join(import.meta.dirname, "..");
 
 /** A second client would bring back old mistakes: patches without a content type, and typed objects that drop fields. */
 describe("the Kubernetes client", () => {
-  it("is imported by kube/credentials.ts alone", () => {
+  it("is imported by kube/kubeconfig.ts alone", () => {
     const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.ts"], {
       cwd: root,
       encoding: "utf8",
@@ -23,6 +23,6 @@ describe("the Kubernetes client", () => {
           return false; // removed in the working tree
         }
       });
-    assert.deepEqual(importers, ["kube/credentials.ts"]);
+    assert.deepEqual(importers, ["kube/kubeconfig.ts"]);
   });
 });

@@ -1,6 +1,5 @@
 import type { Command } from "commander";
 import { CLUSTER_NODES, GUESTS } from "../crds/index.ts";
-import { bundleName, writeBundle } from "./bundle-file.ts";
 import { findCluster, readCluster, readWarnings } from "./cluster-view.ts";
 import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "./command-line.ts";
 import { type Connection, objectName } from "./connection.ts";
@@ -78,6 +77,8 @@ function addSupport(top: Command): void {
     .action(
       withConnection(async ({ client, namespace }, options: { output?: string; systemNamespace?: string }) => {
         const files = await collectBundle(client, { namespace, systemNamespace: options.systemNamespace }, clock);
+        // It brings the hundred modules of execa, which would slow the start of every command.
+        const { bundleName, writeBundle } = await import("./bundle-file.ts");
         const written = await writeBundle(files, options.output ?? bundleName(namespace, clock.wallMs()));
         const problems = files.find(({ path }) => path === "problems.txt")?.text ?? "";
         print(`${written}\n`);
