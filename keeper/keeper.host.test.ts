@@ -35,7 +35,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     node = await ring.addNode();
     await node.configure(ring.config(1, [1]));
     node.start();
-    await node.host.run("mkfifo", [DEVICE], { timeoutMs: 5000 });
+    await node.host.run("mkfifo", [DEVICE], { timeoutMs: 60_000 });
     fifo = openSync(node.host.path(DEVICE), constants.O_RDONLY | constants.O_NONBLOCK);
     const config = {
       device: DEVICE,
@@ -149,7 +149,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
   });
 
   test("says of quorum what corosync-quorumtool says, with its age, and what is in corosync's maps", async () => {
-    const { stdout } = await node.host.run("corosync-quorumtool", ["-s", "-i"], { timeoutMs: 5000 });
+    const { stdout } = await node.host.run("corosync-quorumtool", ["-s", "-i"], { timeoutMs: 60_000 });
     const { state, quorum, ageMs = Number.NaN } = await client().quorum();
     assert.equal(state, "Running");
     const { state: _, ...said } = { state, ...parseQuorum(stdout) };

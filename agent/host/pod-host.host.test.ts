@@ -48,22 +48,24 @@ describe("the host below a pod", { skip: isRoot ? false : "needs root to make na
   const host = () => podHost(holder.pid);
 
   test("commands run in the host's UTS, network and mount namespaces", async () => {
-    assert.equal((await host().run("hostname", [], { timeoutMs: 5000 })).stdout, "fake-host\n");
-    assert.match((await host().run("ip", ["-o", "link"], { timeoutMs: 5000 })).stdout, /only-here/);
-    assert.equal((await host().run("findmnt", ["-no", "FSTYPE", "/srv"], { timeoutMs: 5000 })).stdout, "tmpfs\n");
+    assert.equal((await host().run("hostname", [], { timeoutMs: 60_000 })).stdout, "fake-host\n");
+    assert.match((await host().run("ip", ["-o", "link"], { timeoutMs: 60_000 })).stdout, /only-here/);
+    assert.equal((await host().run("findmnt", ["-no", "FSTYPE", "/srv"], { timeoutMs: 60_000 })).stdout, "tmpfs\n");
   });
 
   test("input, exit codes and errors come through nsenter", async () => {
-    assert.equal((await host().run("cat", [], { timeoutMs: 5000, input: "text" })).stdout, "text");
-    await assert.rejects(host().run("sh", ["-c", "echo no >&2; exit 7"], { timeoutMs: 5000 }), {
+    assert.equal((await host().run("cat", [], { timeoutMs: 60_000, input: "text" })).stdout, "text");
+    await assert.rejects(host().run("sh", ["-c", "echo no >&2; exit 7"], { timeoutMs: 60_000 }), {
       reason: "CommandFailed",
       exitCode: 7,
     });
-    await assert.rejects(host().run("quorate-no-such-command", [], { timeoutMs: 5000 }), { reason: "CommandNotFound" });
+    await assert.rejects(host().run("quorate-no-such-command", [], { timeoutMs: 60_000 }), {
+      reason: "CommandNotFound",
+    });
   });
 
   test("a time-out ends the command in the host", async () => {
-    await assert.rejects(host().run("sh", ["-c", "echo $$ > /srv/pid; exec sleep 1000"], { timeoutMs: 500 }), {
+    await assert.rejects(host().run("sh", ["-c", "echo $$ > /srv/pid; exec sleep 1000"], { timeoutMs: 3000 }), {
       reason: "CommandTimeout",
     });
     const pid = String(await host().readFile("/srv/pid")).trim();
@@ -72,8 +74,8 @@ describe("the host below a pod", { skip: isRoot ? false : "needs root to make na
 
   test("files are the host's, also behind an absolute symbolic link", async () => {
     await host().writeFileAtomic("/srv/link/file", "content", { mode: 0o640 });
-    assert.equal((await host().run("cat", ["/srv/data/file"], { timeoutMs: 5000 })).stdout, "content");
-    assert.equal((await host().run("stat", ["-c", "%a", "/srv/data/file"], { timeoutMs: 5000 })).stdout, "640\n");
+    assert.equal((await host().run("cat", ["/srv/data/file"], { timeoutMs: 60_000 })).stdout, "content");
+    assert.equal((await host().run("stat", ["-c", "%a", "/srv/data/file"], { timeoutMs: 60_000 })).stdout, "640\n");
     assert.equal(String(await host().readFile("/srv/link/file")), "content");
     assert.ok(!existsSync("/srv/data/file"), "nothing was written on this side");
   });

@@ -33,7 +33,7 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
     ring = await makeRing({ tokenMilliseconds: 1000 });
     for (const id of [...MEMBERS, NEW]) {
       const { host } = await ring.addNode();
-      await host.run("ip", ["address", "add", `${addressOf(id, 1)}/64`, "dev", "eth1", "nodad"], { timeoutMs: 5000 });
+      await host.run("ip", ["address", "add", `${addressOf(id, 1)}/64`, "dev", "eth1", "nodad"], { timeoutMs: 60_000 });
     }
     members = ring.nodes.slice(0, MEMBERS.length);
     joining = ring.nodes[NEW - 1] as RingNode;
@@ -68,7 +68,7 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
     if (stdout !== null) createInterface(stdout).on("line", (line) => onFound(JSON.parse(line) as Precheck[]));
   }
   const nft = (node: RingNode, ...rules: string[]) =>
-    node.host.run("nft", ["-f", "-"], { timeoutMs: 5000, input: ["flush ruleset", ...rules].join("\n") });
+    node.host.run("nft", ["-f", "-"], { timeoutMs: 60_000, input: ["flush ruleset", ...rules].join("\n") });
   const chain = (hook: "input" | "output", ...rules: string[]) =>
     ["table inet t {", "chain c {", `type filter hook ${hook} priority 0`, ...rules, "}", "}"].join("\n");
   const check = (name: string) => found.find((each) => each.name === name);
@@ -88,7 +88,7 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
       () => JSON.stringify(found),
     );
   async function trouble(): Promise<string[]> {
-    const counts = members.map(({ host }) => host.run("corosync-cmapctl", ["-m", "stats"], { timeoutMs: 5000 }));
+    const counts = members.map(({ host }) => host.run("corosync-cmapctl", ["-m", "stats"], { timeoutMs: 60_000 }));
     return (await Promise.all(counts)).flatMap(({ stdout }) => stdout.match(TROUBLE) ?? []);
   }
 

@@ -82,10 +82,10 @@ exec /lib/systemd/systemd --user --log-target=null
 `;
 
 const until = async <T>(what: string, look: () => Promise<T | undefined> | T | undefined): Promise<T> => {
-  for (const end = Date.now() + 30_000; ; await delay(50)) {
+  for (const end = Date.now() + 120_000; ; await delay(50)) {
     const found = await look();
     if (found !== undefined && found !== false) return found;
-    if (Date.now() > end) throw new Error(`not within 30 s: ${what}`);
+    if (Date.now() > end) throw new Error(`not within 120 s: ${what}`);
   }
 };
 

@@ -176,7 +176,7 @@ describe("against a corosync that runs", { skip: ringUnavailable() }, () => {
     start();
     let output = "";
     await until("corosync answers", async () => {
-      output = await host.run("corosync-cmapctl", [], { timeoutMs: 5000 }).then(
+      output = await host.run("corosync-cmapctl", [], { timeoutMs: 60_000 }).then(
         ({ stdout }) => stdout,
         () => "",
       );

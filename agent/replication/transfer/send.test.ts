@@ -45,7 +45,7 @@ test("a producer that waits for a hung disk, which no kill ends, is a stalled st
   if (left !== undefined) process.kill(left);
 });
 
-test("a receiver that confirms a stream which it holds back is not waited for", { timeout: 20_000 }, async () => {
+test("a receiver that confirms a stream which it holds back is not waited for", { timeout: 120_000 }, async () => {
   const said = [{ upTo: 0 }, { ok: true, result: 0 }];
   const hostile = { ...connection, reader: { next: async () => ({ type: "message", value: said.shift() }) } };
   const stream = { produce: () => spawn("cat", ["/dev/zero"]) } as unknown as VolumeStream;

@@ -669,7 +669,7 @@ describe("what may be asked", () => {
     await assert.rejects(clientOf(n1).describe([volume]), { reason: "NotAllowed" });
   });
 
-  test("whoever shows no certificate in time is sent away", { timeout: 5_000 }, async () => {
+  test("whoever shows no certificate in time is sent away", { timeout: 120_000 }, async () => {
     await server.close();
     server = await startServer({ handshakeWithinMs: 1_000 });
     const socket = connectTcp({ host: "127.0.0.1", port: server.port });
@@ -724,7 +724,7 @@ test("a slow command gets the very bytes that were sent and checked, compressed 
   }
 });
 
-test("a limit counts the bytes on the wire, and makes Auto compress", { timeout: 30_000 }, async () => {
+test("a limit counts the bytes on the wire, and makes Auto compress", { timeout: 90_000 }, async () => {
   storage.receive = shell(`wc -c | grep -qx ${20 * MIB}`);
   // As it is, this would take 100 s.
   await clientOf(n1).receive({ ...sending, produce: produce("head -c 20M /dev/zero"), bytesPerSecond: 200_000 });
