@@ -25,7 +25,7 @@ export async function intervals({ guests, seconds }: { guests: number; seconds: 
     const installed = await install(lab, vmids);
     const writing = (does: boolean) => lab.host("n1").run(does ? "touch" : "rm", ["/run/writing"]);
     await writing(true);
-    const rows = [["writing, no jobs", ...(await measure(lab, seconds))]];
+    const rows = [await measure(lab, "writing, no jobs", seconds)];
     await installed.apply(
       ...vmids.map((vmid) => ({
         kind: "ReplicationJob",
@@ -35,10 +35,10 @@ export async function intervals({ guests, seconds }: { guests: number; seconds: 
     );
     const areCopied = async () => (await installed.jobs()).every(({ status }) => status?.lastSyncTime !== undefined);
     await waitFor(areCopied, WITHIN_MS, "the first copies", { intervalMs: 2_000 });
-    rows.push(["writing", ...(await measure(lab, seconds))]);
+    rows.push(await measure(lab, "writing", seconds));
     await writing(false);
     await systemClock.sleep(SETTLE_MS);
-    rows.push(["idle", ...(await measure(lab, seconds))]);
+    rows.push(await measure(lab, "idle", seconds));
     printTable(
       `intervals: ${guests} services on btrfs, intervalSeconds 5, ${seconds} s each; ${machine()}`,
       [
@@ -78,8 +78,8 @@ async function install(lab: Lab, vmids: readonly number[]): Promise<Installed> {
   return installed;
 }
 
-/** @returns the numbers of a row */
-async function measure(lab: Lab, seconds: number): Promise<string[]> {
+/** @returns a row of the table */
+async function measure(lab: Lab, name: string, seconds: number): Promise<string[]> {
   await systemClock.sleep(SETTLE_MS);
   const list = "ls -d /srv/btrfs/*/versions/* 2>/dev/null; :";
   const snapshots = async () => (await lab.host("n1").output("sh", ["-c", list])).split("\n");
@@ -95,13 +95,16 @@ async function measure(lab: Lab, seconds: number): Promise<string[]> {
   );
   const missing = [...copies].map(([disk, times]) => (disks.get(disk)?.at(-1) ?? 0) - (times.at(-1) ?? 0));
   const taken = (await snapshots()).filter((path) => !before.includes(path));
-  return [
+  const row = [
+    name,
     ...cpu.map((percent) => number(percent)),
     number(Math.max(...gaps), 0),
     number(Math.max(...missing)),
     String(new Set(taken.map((path) => path.split("/")[3])).size),
     number((sum(writes) * 60) / seconds, 0),
   ];
+  console.error(`${row.join("  ")}  (${machine()})`);
+  return row;
 }
 
 /** The times that each guest has written, in the last of these folders of its volume. */
@@ -137,5 +140,6 @@ function agentTicks(lab: Lab): number[] {
         .split(" ")
         .map(Number),
     );
+  if (stats.length === 0) throw new Error("no agent runs on n1");
   return [11, 13].map((at) => sum(stats.map((fields) => sum(fields.slice(at, at + 2)))));
 }
