@@ -280,8 +280,7 @@ test("a run without new data confirms the copy and takes no snapshot; one byte t
   };
   const [first, idle] = [await next(), await next()];
   assert.ok(idle.dataTime > first.dataTime && idle.sequence > first.sequence);
-  // ZFS in user space does not count what was written.
-  assert.equal(idle.name === first.name, underTest.name !== "zfs-fuse");
+  assert.equal(idle.name, first.name);
   await shell(lab.n1, `printf x | dd of=${diskOf(root)} bs=1 seek=3000000 conv=notrunc,nocreat status=none`);
   assert.notEqual((await next()).name, idle.name);
   assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
@@ -289,4 +288,23 @@ test("a run without new data confirms the copy and takes no snapshot; one byte t
   assert.equal(last.final, true);
   await scribble(lab.n1, root, { mib: 1 });
   assert.notEqual((await next(true)).name, last.name, "a final copy is not trusted to stay so");
+});
+
+test("a disk is unchanged across the snapshot of another job, unless that has new data", { skip }, async () => {
+  const storage = lab.n1.storage.replication ?? assert.fail();
+  const snapshot = async (number: number) => {
+    await storage.snapshot([root], snapshotName(`${vmid}-${number}`, 0, new Set()), `${vmid}-${number}`);
+    return (await lab.n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
+  };
+  const first = await snapshot(0);
+  await snapshot(1);
+  assert.equal(await storage.isUnchanged?.(root, first), true);
+  await scribble(lab.n1, root, { mib: 1 });
+  const changed = await snapshot(2);
+  assert.deepEqual(
+    [await storage.isUnchanged?.(root, first), await storage.isUnchanged?.(root, changed)],
+    [false, true],
+  );
+  await storage.discard(root, `${vmid}-2`, [changed]);
+  assert.equal(await storage.isUnchanged?.(root, first), false, "the snapshot with the new data is gone");
 });

@@ -83,6 +83,9 @@ export interface ReplicationStorage {
   /** Whether a guest's own disk is known to have the content of this version, with all that was written until this call. Absent: never known. */
   isUnchanged?(id: VolumeId, since: VersionRef): Promise<boolean>;
 
+  /** Whether two versions are known to have the same content. `later` was made after `earlier`. Absent: never known. */
+  isSame?(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean>;
+
   /** The command that writes the stream of this step to its standard output. Versions in between are not in it. */
   send(id: VolumeId, step: Step): Command;
 

@@ -64,9 +64,13 @@ export class BtrfsReplication implements ReplicationStorage {
     );
     // A snapshot is made as its transaction ends, so each later write has a higher generation.
     if (live === undefined || last === undefined || !(live.changed <= last.made)) return false;
-    if (newest.id === since.id) return true;
-    const [from, to] = [volume.version(since.name), volume.version(newest.name)];
-    return (await btrfs.writtenBytes(to, from, volume.staging("compare"), true)) === 0;
+    return newest.id === since.id || this.isSame(id, since, newest);
+  }
+
+  async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {
+    const volume = this.#volume(id);
+    const [from, to] = [volume.version(earlier.name), volume.version(later.name)];
+    return (await this.#btrfs.writtenBytes(to, from, volume.staging("compare"), true)) === 0;
   }
 
   becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {

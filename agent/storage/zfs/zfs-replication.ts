@@ -21,12 +21,14 @@ import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
 import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
 import { versionsOf } from "./zfs-state.ts";
+import { isEmptyStream, isReservationWhole } from "./zfs-unchanged.ts";
 
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
 /** Replication on ZFS. Never uses `-F`, so a receive fails rather than destroy anything. */
 export class ZfsReplication implements ReplicationStorage {
+  readonly #host: ZfsParts["host"];
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
   readonly #volumes: Pick<StorageDriver, "inspect">;
@@ -36,6 +38,7 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #receiver: ZfsReceiver;
 
   constructor(parts: ZfsParts, branches: ZfsBranches) {
+    this.#host = parts.host;
     this.#zfs = parts.zfs;
     this.#dataset = parts.dataset;
     this.#volumes = parts.volumes;
@@ -67,14 +70,25 @@ export class ZfsReplication implements ReplicationStorage {
   }
 
   async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
-    const isSame = ({ versions, writtenBytes }: VolumeState) => {
-      const index = versions.findIndex((version) => version.id === since.id);
-      return index !== -1 && writtenBytes === 0 && versions.slice(index + 1).every((later) => later.writtenBytes === 0);
-    };
-    if (!isSame(await this.#inspect(id))) return false;
+    const before = await this.#inspect(id);
+    const newest = before.versions.at(-1);
+    if (newest === undefined || before.writtenBytes) return false;
+    const { openZfs } = await this.#zfs.features();
     // The open transaction group is not counted yet.
-    await this.#zfs.syncPool(this.#dataset);
-    return isSame(await this.#inspect(id));
+    if (openZfs) await this.#zfs.syncPool(this.#dataset);
+    else if (!(await isReservationWhole(this.#zfs, this.#of(id)))) return false;
+    const { versions, writtenBytes } = await this.#inspect(id);
+    const index = versions.findIndex((version) => version.id === since.id);
+    if (index === -1) return false;
+    if (openZfs) return writtenBytes === 0 && versions.slice(index + 1).every((later) => later.writtenBytes === 0);
+    // A snapshot that was made meanwhile has renewed the reservation.
+    return versions.at(-1)?.id === newest.id && (newest.id === since.id || this.isSame(id, since, newest));
+  }
+
+  /** `written` would not do: a received snapshot may have blocks of its own, even if its stream was empty. */
+  isSame(id: VolumeId, from: VersionRef, to: VersionRef): Promise<boolean> {
+    const snapshot = ({ name }: VersionRef) => `${this.#of(id)}@${checkedSnapshot(name)}`;
+    return isEmptyStream(this.#host, ["send", "-i", snapshot(from), snapshot(to)]);
   }
 
   async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
