@@ -1,7 +1,8 @@
 /** Tells of the changes that are made through a driver, so that nobody has to poll a storage. */
 import type { StorageDriver } from "./driver.ts";
+import type { KeptBranches } from "./kept-branches.ts";
 import type { VolumeId } from "./names.ts";
-import type { Arrival, Receiving } from "./replication-storage.ts";
+import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Stamp } from "./stamp.ts";
 
 export interface StorageChange {
@@ -12,38 +13,59 @@ export interface StorageChange {
   readonly snapshots?: { readonly stamp?: Stamp | undefined };
 }
 
-/** These change neither the role of a volume nor the data that a guest would start from. Any other method is taken to. */
-const HARMLESS = new Set(
-  `inspect list health isUnchanged requireGuest grow deactivate atomicSnapshots send positionOf failure mark moveCursor holdsOn hold release
-  poolBytes open close`.split(/\s+/),
-);
+type Change = Omit<StorageChange, "storage">;
+/** What a call with these arguments changes. Null: neither the role of a volume, nor the data that a guest would start from. */
+type Effect<M> = M extends (...args: infer A) => Promise<unknown> ? ((...args: A) => Change) | null : null;
+/** A new member of a driver does not compile until it is listed. */
+type Effects<T> = { readonly [K in keyof T]-?: Effect<T[K]> };
 
-export function withChanges(driver: StorageDriver, tell: (change: StorageChange) => void): StorageDriver {
-  const storage = driver.name;
-  const after = (method: string, [first, second, version]: unknown[], result: Promise<unknown>) => {
-    const vmid = ([first].flat()[0] as Partial<VolumeId> | undefined)?.vmid;
-    if (method === "receive") return result.then((it) => receiving(it as Receiving, { storage, vmid }, tell));
-    const isOfSnapshots = method === "snapshot" || method === "discard" || (method === "stamp" && version);
-    const snapshots = method === "stamp" ? { stamp: second as Stamp | undefined } : {};
-    return result.finally(() => tell({ storage, vmid, ...(isOfSnapshots ? { snapshots } : {}) }));
+const all = <K extends string, E>(effect: E, ...names: K[]) =>
+  Object.fromEntries(names.map((name) => [name, effect])) as Record<K, E>;
+const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
+
+const DRIVER: Effects<StorageDriver> = {
+  ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
+  ...all(null, "name", "type", "shared", "replication", "branches"),
+  ...all(null, "inspect", "list", "health", "requireGuest", "grow", "deactivate"),
+};
+const REPLICATION: Effects<ReplicationStorage> = {
+  snapshot: ([id]) => ({ vmid: id?.vmid, snapshots: {} }),
+  discard: ({ vmid }) => ({ vmid, snapshots: {} }),
+  stamp: ({ vmid }, stamp, version) => ({ vmid, ...(version && { snapshots: { stamp } }) }),
+  ...all(ofVolume, "becomeCopy", "rollBack", "branchOff", "finishBranch", "setAside", "remove"),
+  ...all(null, "atomicSnapshots", "isUnchanged", "isSame", "send", "receive", "positionOf", "failure"),
+  ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release"),
+};
+const BRANCHES: Effects<KeptBranches> = {
+  ...all(ofVolume, "replace", "show"),
+  destroy: () => ({}),
+  ...all(null, "list", "poolBytes", "open", "close"),
+};
+
+export function withChanges(driver: StorageDriver, listener: (change: StorageChange) => void): StorageDriver {
+  const tell = (change: Change) => listener({ storage: driver.name, ...change });
+  const watch = <T>(target: T, effects: Effects<T>): T => {
+    const watched: Partial<Record<keyof T, unknown>> = {};
+    for (const name in effects) {
+      const [member, effect]: unknown[] = [target[name], effects[name]];
+      if (typeof member !== "function") watched[name] = member;
+      else if (typeof effect !== "function") watched[name] = member.bind(target);
+      else watched[name] = (...args: unknown[]) => member.apply(target, args).finally(() => tell(effect(...args)));
+    }
+    return watched as T;
   };
-  const watch = <T extends object>(target: T, parts: Record<PropertyKey, unknown> = {}): T =>
-    new Proxy(target, {
-      get: (_, key) => {
-        const value: unknown = Object.hasOwn(parts, key) ? parts[key] : Reflect.get(target, key);
-        if (typeof value !== "function") return value;
-        return (...args: unknown[]) => {
-          const result: unknown = value.apply(target, args);
-          return result instanceof Promise && !HARMLESS.has(String(key)) ? after(String(key), args, result) : result;
-        };
-      },
-    });
+  const watchReplication = (storage: ReplicationStorage): ReplicationStorage => ({
+    ...watch(storage, REPLICATION),
+    async receive(id, stream) {
+      const receiving = await storage.receive(id, stream);
+      const arrived = (stamp?: Stamp) => tell({ vmid: id.vmid, snapshots: { stamp } });
+      return { ...receiving, commit: (arrival) => receiving.commit(arrival).finally(() => arrived(arrival.stamp)) };
+    },
+  });
   const { replication, branches } = driver;
-  return watch(driver, { replication: replication && watch(replication), branches: branches && watch(branches) });
-}
-
-function receiving(stream: Receiving, change: StorageChange, tell: (change: StorageChange) => void): Receiving {
-  const commit = (arrival: Arrival) =>
-    stream.commit(arrival).finally(() => tell({ ...change, snapshots: { stamp: arrival.stamp } }));
-  return { ...stream, commit };
+  return {
+    ...watch(driver, DRIVER),
+    ...(replication && { replication: watchReplication(replication) }),
+    ...(branches && { branches: watch(branches, BRANCHES) }),
+  };
 }
