@@ -17,7 +17,13 @@ import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { newestCompleteSet } from "../replication/index.ts";
-import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
+import {
+  discardDuplicates,
+  type GuestVolume,
+  type Storages,
+  seemsDuplicated,
+  type VolumeState,
+} from "../storage/index.ts";
 import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 
@@ -134,9 +140,11 @@ export async function takeOver(guest: Guest, options: StartDisksOptions, isChose
     const { volume } = state.id;
     const snapshot = state.versions.find((each) => each.name === set.name);
     const storage = storages.localVolumes(guest).find((ref) => ref.volume === volume)?.storage ?? "";
-    if (snapshot === undefined) continue;
+    const replication = storages.of(storage)?.replication;
+    if (snapshot === undefined || replication === undefined) continue;
+    if (seemsDuplicated(state, snapshot) && (await discardDuplicates(replication, state, job, snapshot))) continue;
     // The disk is kept: it may hold the newest remaining data of this volume.
-    const kept = await storages.of(storage)?.replication?.branchOff(state.id, job, snapshot, clock.wallMs());
+    const kept = await replication.branchOff(state.id, job, snapshot, clock.wallMs());
     log.warn({ guest: name, volume, kept }, `goes on from ${set.name}; newer data is kept beside it`);
   }
   const taken = set.ahead.length === 0 ? replicas : await fromElsewhere(guest, options);

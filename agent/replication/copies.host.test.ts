@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import type { GuestVolume } from "../storage/index.ts";
+import { type GuestVolume, stampOfRun } from "../storage/index.ts";
 import { until } from "../storage/testing/index.ts";
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
 import type { ReplicationResult } from "./request.ts";
@@ -113,6 +113,25 @@ for (const [slow, fast] of [
       assert.deepEqual(kindOf(await run(numberOf[fast], slow, fast)), ["incremental"]);
     },
   );
+
+for (const written of ["nothing", "between the runs", "after the runs"])
+  test(`after an orderly end, only what the guest lacks becomes a branch: written ${written}`, anyStorage, async () => {
+    const [n1, n2] = [lab.node("n1"), lab.node("n2")];
+    await n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
+    for (const [number, target] of ["n2", "n3"].entries()) {
+      const request = { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes };
+      succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
+      // As if somebody had started the guest by hand.
+      if (written === ["between the runs", "after the runs"][number]) await scribble(n1, root, { mib: 1 });
+    }
+    const left = await checksum(n1, root);
+    await n2.storage.activate(root, root.guest);
+    await run(0, "n2", "n1");
+    await run(1, "n2", "n3");
+    const sums = async (node: string) => (await kept(node)).map((branch) => branch.checksum);
+    assert.deepEqual(await sums("n1"), written === "nothing" ? [] : [left]);
+    assert.deepEqual(await sums("n3"), written === "between the runs" ? [left] : []);
+  });
 
 // It needs many fast runs.
 if (underTest.name === "btrfs")

@@ -39,8 +39,12 @@ export interface ReplicationTarget {
   discard(job: JobId, volume: GuestVolume, versions: readonly VersionRef[]): Promise<{ kept: readonly string[] }>;
   /** Rolls the copy back to this version. Newer versions are destroyed. */
   rollBack(job: JobId, volume: GuestVolume, to: VersionRef): Promise<void>;
-  /** Rolls the copy back to this version, but keeps the newer versions beside it. @returns the name under which they are kept */
-  branchOff(job: JobId, volume: GuestVolume, to: VersionRef): Promise<string>;
+  /**
+   * Rolls the copy back to this version, but keeps the newer versions beside it.
+   * @param unlessDuplicates newer versions with the content of `to` are only destroyed. What was written after them stays, and refuses a stream
+   * @returns the name under which they are kept; empty if they were duplicates
+   */
+  branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates?: boolean): Promise<string>;
   /** As `ReplicationStorage.setAside`. */
   setAside(job: JobId, volume: GuestVolume): Promise<string>;
   /** Removes the job's copy of the volume. Refuses other volumes (`NotOurs`). */

@@ -7,6 +7,7 @@ import {
   type Others,
   type ReplicationStorage,
   type Step,
+  seemsDuplicated,
   type Version,
   type VersionRef,
   type VolumeState,
@@ -132,7 +133,7 @@ export class VolumeRun {
     const { request } = this.#context;
     const { target, plan } = this.#planned;
     const { resumeToken, ...anew } = step;
-    await this.#takeBack();
+    const isUnbranched = await this.#takeBack();
     if (resumeToken !== undefined) this.#say(`resuming ${step.to.name}`);
     else if (target.partial !== undefined)
       this.#say(`the part of a stream on ${request.target} is of no use any more; it is dropped`);
@@ -148,7 +149,7 @@ export class VolumeRun {
     } catch (error) {
       const { reason, message } = classify(error);
       if (reason === "NoCommonBase" && request.settings?.setAsideOnNodeName === request.target) await this.#setAside();
-      if (plan.kind === "incremental" && mayBranch(plan, target) && HAS_MORE.includes(reason))
+      if (plan.kind === "incremental" && (isUnbranched || mayBranch(plan, target)) && HAS_MORE.includes(reason))
         await this.#branchOff(plan.base);
       else if (resumeToken === undefined || !NOT_RESUMED.includes(reason)) throw error;
       // A stream that came further is resumed again.
@@ -176,26 +177,31 @@ export class VolumeRun {
     return now?.partial !== undefined && position(now.partial.token) === position(token);
   }
 
-  async #takeBack(): Promise<void> {
+  /** @returns whether the target only had to discard duplicates. Then the stream shows whether anything was written after them */
+  async #takeBack(): Promise<boolean> {
     const { request, parts } = this.#context;
-    const { plan } = this;
-    if (plan.kind !== "incremental") return;
-    if (plan.beyond === "Branch") await this.#branchOff(plan.base);
-    if (plan.beyond !== "RollBack") return;
+    const { plan, target } = this.#planned;
+    if (plan.kind !== "incremental") return false;
+    if (plan.beyond === "Branch") return (await this.#branchOff(plan.base, seemsDuplicated(target, plan.base))) === "";
+    if (plan.beyond !== "RollBack") return false;
     this.#say(`taking the target back to ${plan.base.name} after a broken run`);
     await parts.target.rollBack(request.job, this.ref, plan.base).catch((error: unknown) => {
       // Somebody holds what is to go, or looks at it.
       if (classify(error).reason !== "Locked") throw error;
       return this.#branchOff(plan.base);
     });
+    return false;
   }
 
-  async #branchOff(base: Version): Promise<void> {
+  async #branchOff(base: Version, unlessDuplicates = false): Promise<string> {
     const { request, parts } = this.#context;
-    const kept = await parts.target.branchOff(request.job, this.ref, base);
+    const kept = await parts.target.branchOff(request.job, this.ref, base, unlessDuplicates);
     this.#say(
-      `the disk on ${request.target} had data that the guest lacks here; it goes on from ${base.name}, and that data is kept there as ${kept}`,
+      kept === ""
+        ? `the snapshots after ${base.name} on ${request.target} had the same data, and are removed`
+        : `the disk on ${request.target} had data that the guest lacks here; it goes on from ${base.name}, and that data is kept there as ${kept}`,
     );
+    return kept;
   }
 
   async #stream(step: Step, marks: readonly CopyMark[] | undefined, meter: ProgressMeter): Promise<number> {

@@ -2,6 +2,7 @@
 
 export type { StorageChange } from "./changes.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
+export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
 export { Guarantee, isNeeded, marked, marksOfTakeOver, neededBy, type Others } from "./guarantee.ts";
 export { requireGuest } from "./guest-mark.ts";
 export { branchName, type KeptBranch, type KeptBranches } from "./kept-branches.ts";

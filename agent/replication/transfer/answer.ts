@@ -5,6 +5,7 @@ import type { Host } from "../../host/index.ts";
 import {
   asStamp,
   checkedJob,
+  discardDuplicates,
   inspectVolumes,
   type ReplicationStorage,
   type StorageDriver,
@@ -106,26 +107,37 @@ export async function answer(
       await exclusively(volume, receives, () => storage.rollBack(volume, job, request.to));
       return {};
     case "set-aside":
-    case "branch-off": {
-      if (request.op === "set-aside") await storageOf(volume, options).requireGuest(volume, request.volume.guest);
-      const wallMs = (options.clock ?? systemClock).wallMs();
-      // `mayReceive` has made sure of the last argument.
-      const kept = await exclusively(volume, receives, () =>
-        request.op === "set-aside"
-          ? storage.setAside(volume, wallMs)
-          : storage.branchOff(volume, job, request.to, wallMs, true),
-      );
-      options.log.warn(
-        { volume: volumeName(volume), job, kept },
-        "the disk here had data that the source lacks: they are kept beside it",
-      );
-      options.onKept?.();
-      return { kept };
-    }
+    case "branch-off":
+      return { kept: await exclusively(volume, receives, () => keep(request, volume, options)) };
     case "remove":
       await exclusively(volume, receives, () => storage.remove(volume, job));
       return {};
   }
+}
+
+/** @returns the name of the branch; empty if none was needed */
+async function keep(
+  request: Extract<Request, { op: "set-aside" | "branch-off" }>,
+  volume: VolumeRef,
+  options: ServedVolumes,
+): Promise<string> {
+  const [driver, storage, { job }] = [storageOf(volume, options), replicationOf(volume, options), request];
+  if (request.op === "set-aside") await driver.requireGuest(volume, request.volume.guest);
+  else if (request.unlessDuplicates) {
+    const [state] = await driver.inspect([volume]);
+    if (state !== undefined && (await discardDuplicates(storage, state, job, request.to))) return "";
+  }
+  const wallMs = (options.clock ?? systemClock).wallMs();
+  // `mayReceive` has made sure of the last argument.
+  const kept = await (request.op === "set-aside"
+    ? storage.setAside(volume, wallMs)
+    : storage.branchOff(volume, job, request.to, wallMs, true));
+  options.log.warn(
+    { volume: volumeName(volume), job, kept },
+    "the disk here had data that the source lacks: they are kept beside it",
+  );
+  options.onKept?.();
+  return kept;
 }
 
 async function describe(asked: readonly WireVolume[], peer: string, options: ServedVolumes): Promise<Result> {

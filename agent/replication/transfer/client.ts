@@ -132,8 +132,8 @@ export class TransferClient implements ReplicationTarget {
     await this.#ask({ op: "roll-back", job, volume, to: refOf(to) });
   }
 
-  async branchOff(job: JobId, volume: GuestVolume, to: VersionRef): Promise<string> {
-    return (await this.#ask({ op: "branch-off", job, volume, to: refOf(to) })).kept;
+  async branchOff(job: JobId, volume: GuestVolume, to: VersionRef, unlessDuplicates = false): Promise<string> {
+    return (await this.#ask({ op: "branch-off", job, volume, to: refOf(to), unlessDuplicates })).kept;
   }
 
   async setAside(job: JobId, volume: GuestVolume): Promise<string> {

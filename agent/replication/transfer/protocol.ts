@@ -65,7 +65,8 @@ const REQUESTS = {
   confirm: record({ job: text, volume, snapshot: versionRef, stamp }),
   discard: record({ job: text, volume, versions: list(versionRef) }),
   "roll-back": record({ job: text, volume, to: versionRef }),
-  "branch-off": record({ job: text, volume, to: versionRef }),
+  /** With `unlessDuplicates`, see `ReplicationTarget.branchOff`. Earlier releases ignore it. */
+  "branch-off": record({ job: text, volume, to: versionRef, unlessDuplicates: optional(boolean) }),
   "set-aside": record({ job: text, volume }),
   remove: record({ job: text, volume }),
 };
