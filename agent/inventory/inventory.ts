@@ -7,8 +7,10 @@ import {
   type DiskInventoryStatus,
   type DiskReport,
   dataByNode,
+  findCondition,
   type Guest,
   type NodeData,
+  STORE_WENT_BACK,
   type StorageReport,
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, gauge, rfc3339, WatchCache } from "../../kube/index.ts";
@@ -56,6 +58,7 @@ export class Inventory {
   #removeAt = -Infinity;
   #members = { count: 0, since: -Infinity };
   #written: DiskInventory | undefined;
+  #restoredAt: string | undefined;
   #disks: readonly DiskReport[] = [];
 
   constructor(options: InventoryOptions) {
@@ -91,6 +94,7 @@ export class Inventory {
     this.#object.start().catch(() => undefined);
     const now = clock.elapsedMs();
     if (members() !== this.#members.count) this.#members = { count: members(), since: now };
+    this.#heedRestore();
     const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
     const isLost = this.#object.synced && this.#stored()?.status === undefined;
     if (this.#isUrgent || isLate || isLost || this.#local().some(({ sight }) => sight.isCheckDue)) await this.#report();
@@ -130,6 +134,15 @@ export class Inventory {
 
   async close(): Promise<void> {
     await this.#object.stop();
+  }
+
+  /** A restored object shows the disks of the time of the backup. */
+  #heedRestore(): void {
+    const { status, lastTransitionTime } = findCondition(this.#options.caches.cluster(), STORE_WENT_BACK) ?? {};
+    if (status !== "True" || lastTransitionTime === this.#restoredAt) return;
+    this.#restoredAt = lastTransitionTime;
+    this.#written = undefined;
+    this.#isUrgent = true;
   }
 
   #changed({ storage, vmid, snapshots }: StorageChange): void {

@@ -74,7 +74,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
 /** The same states for a guest without an HAResource. It is never in `Fence` or `Freeze`, and does not stay in `Error`. */
 const RULES_WITHOUT_HA: Readonly<Record<DecidedState, readonly Rule[]>> = {
   ...RULES,
-  RequestStart: [waitWhileElsewhere, start],
+  RequestStart: [waitWhileElsewhere, avoidOutdatedData, start],
   Started: [
     takeByForce,
     followBinding,

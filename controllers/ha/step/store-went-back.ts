@@ -6,12 +6,15 @@
 import { isOnDemand } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
+import { dataOn } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { CrmEffect, DecidedState, Milliseconds, StoreWentBackRecord } from "./types.ts";
 import type { World } from "./world.ts";
 
 /** Agents normally go on a few seconds after this is settled. An agent that still waits after this time is told again. */
 const TOLD_AGAIN = 60_000;
+/** Agents report their disks anew when they hear of the return. */
+const REPORT_GRACE = 10_000;
 
 /** @returns undefined: the store did not go back. Otherwise nothing else may be decided in this step. */
 export function heedStoreWentBack(world: World): readonly AnyChange[] | undefined {
@@ -56,7 +59,8 @@ function firstWaitedFor(since: Milliseconds, world: World): string | undefined {
     const waitsFor = waitedForOf(name, since, world);
     if (waitsFor !== undefined) return waitsFor;
   }
-  return undefined;
+  const hasIdleDisks = Object.values(world.view.guests).some(({ data, runsOn }) => data && !runsOn);
+  return hasIdleDisks && world.now - since < REPORT_GRACE ? "the nodes report their disks anew" : undefined;
 }
 
 /** What this node is waited for. Undefined: it has said what runs on it, or it has been away for so long that nothing does. */
@@ -80,7 +84,21 @@ function waitedForOf(name: string, since: Milliseconds, world: World): string | 
     return `node ${name} is not there, and is not proven off: guests may run on it`;
   if (node.lease === "agent" && !node.fence.proven)
     return `node ${name} is not there, and its Lease and the reports do not prove it off yet`;
-  return undefined;
+  const guest = unaccountedWithoutHa(world);
+  return (
+    guest &&
+    `node ${name} is not there, and "${guest}", which no watchdog guards, may have moved to it after the backup. Bring the node back, or make sure that it is off and confirm that: kubectl quorate confirm-off ${name}`
+  );
+}
+
+/** A guest without HA that no node reports, and that a member could start. */
+function unaccountedWithoutHa({ view }: World): string | undefined {
+  return Object.keys(view.guests)
+    .sort()
+    .find((id) => {
+      const { withoutHa, runsOn, owner = "" } = named(view.guests, id) ?? {};
+      return withoutHa !== undefined && runsOn === undefined && named(view.nodes, owner)?.member === true;
+    });
 }
 
 function settle(world: World): readonly AnyChange[] {
@@ -112,7 +130,14 @@ function believe(guest: string, world: World): GuestChange {
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
     return { guest, to, observed: true, record: { node: on, wish: to }, ...(on !== view.owner && { bind: on }) };
   }
-  if (record === undefined || view === undefined || node === undefined) return asked;
+  if (record === undefined || view === undefined) return asked;
+  if (node === undefined) {
+    const data = dataOn(guest, record.node, world);
+    const hasRunElsewhere = data?.is === "Older" && data.isOutdated === true;
+    // The start is decided anew, with a look at the data.
+    const wouldStart = view.requested === "Started" && !STAYS.has(record.state);
+    return hasRunElsewhere && wouldStart ? { ...asked, to: "RequestStart" } : asked;
+  }
   if (others.length > 0) {
     const events = [haEvent("guest.runs-twice", guest, { nodes: [node, ...others].join(", ") })];
     return record.state === "Error" ? { ...asked, events } : { ...asked, events, to: "Error" };
