@@ -102,11 +102,11 @@ export {
   parseBeat,
   parseNodeMembership,
   parseRunningGuests,
+  parseVacated,
   type RunningGuests,
   reportLater,
   reportWithoutAge,
   STORE_WENT_BACK_ANNOTATION,
-  saysVacated,
   silencesIn,
   VACATED_ANNOTATION,
 } from "./node-lease.ts";

@@ -32,15 +32,15 @@ export const GUESTS_ANNOTATION = "quorate.dev/guests";
 export const BEAT_ANNOTATION = "quorate.dev/beat";
 
 /**
- * The beat of a renewal with which the agent said: the guests of this host have ended for a shutdown, and those under HA cannot start. A later
- * write of any agent has another beat, and so withdraws that unless it repeats it.
+ * `<beat> <guest> <guest> …`: all guests of this host have ended for a shutdown, and the named ones cannot start there. A later write of any
+ * agent has another beat, and so withdraws that unless it repeats it.
  */
 export const VACATED_ANNOTATION = "quorate.dev/vacated";
 
-export function saysVacated(annotations: Readonly<Record<string, string>> = {}): boolean {
-  return (
-    annotations[VACATED_ANNOTATION] !== undefined && annotations[VACATED_ANNOTATION] === annotations[BEAT_ANNOTATION]
-  );
+/** The guests that cannot start on a vacated host. Undefined: it is not vacated. */
+export function parseVacated(annotations: Readonly<Record<string, string>> = {}): string[] | undefined {
+  const [beat, ...guests] = annotations[VACATED_ANNOTATION]?.split(" ") ?? [];
+  return beat !== undefined && beat === annotations[BEAT_ANNOTATION] ? guests : undefined;
 }
 
 /** When this agent noticed that the store went back (RFC 3339). Since then it begins nothing. Absent: it has noticed nothing. */

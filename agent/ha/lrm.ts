@@ -141,7 +141,7 @@ export class Lrm {
   #isIsolated = false;
   /** Last effects that have failed so far. The step asks for them only once, when no guest is left. */
   readonly #owed = new Set<"disarmWatchdog" | "releaseLease" | "vacate">();
-  #isBarred = false;
+  #barred: readonly string[] | undefined;
 
   constructor(options: LrmOptions) {
     this.#options = options;
@@ -436,8 +436,9 @@ export class Lrm {
   async #vacate(around: Looked, signal: AbortSignal): Promise<void> {
     const { lease, startBar } = this.#options;
     await this.#attempt("say that this host is vacated", async () => {
-      await startBar?.set(Object.keys(around.guests).filter((name) => !around.guests[name]?.withoutHa));
-      this.#isBarred = true;
+      const underHa = Object.keys(around.guests).filter((name) => !around.guests[name]?.withoutHa);
+      await startBar?.set(underHa);
+      this.#barred = underHa;
       await lease.beat({ ...this.#beat(around), onlyIfFree: true }, signal);
       this.#owed.delete("vacate");
       return false;
@@ -502,7 +503,7 @@ export class Lrm {
 
   #beat(around: Looked): Beat {
     return {
-      hasVacated: this.#isBarred,
+      vacated: this.#barred,
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(around.membership, this.#options.clock.elapsedMs() - around.lookedAt),
         [MODE_ANNOTATION]: this.#mode,

@@ -5,8 +5,8 @@ import {
   GUESTS_ANNOTATION,
   nodeLeaseName,
   parseBeat,
+  parseVacated,
   STORE_WENT_BACK_ANNOTATION,
-  saysVacated,
   VACATED_ANNOTATION,
 } from "../../crds/index.ts";
 import {
@@ -36,7 +36,7 @@ export interface Beat {
    */
   readonly onlyIfFree?: boolean;
   /** See `VACATED_ANNOTATION`. */
-  readonly hasVacated?: boolean;
+  readonly vacated?: readonly string[] | undefined;
 }
 
 export interface NodeLeaseOptions {
@@ -124,7 +124,7 @@ export class NodeLease {
 
   /** The Lease says that this host is vacated, or has not been read. */
   get mayBeVacated(): boolean {
-    return this.#readAt === undefined || saysVacated(this.#lease?.metadata.annotations);
+    return this.#readAt === undefined || parseVacated(this.#lease?.metadata.annotations) !== undefined;
   }
 
   /** The holder and the lowest epoch and beat that a read of the Lease must show, if it is as this agent left it. */
@@ -156,7 +156,7 @@ export class NodeLease {
         );
       }
       // Until it has quorum, a host that returns stays vacated: its agent may not get that far.
-      const stays = beat.onlyIfFree === true && saysVacated(lease.metadata.annotations);
+      const stays = beat.onlyIfFree === true ? parseVacated(lease.metadata.annotations) : undefined;
       return renewLease(this.#options.client, lease, { annotations: this.#says(beat, stays) }, call);
     }, signal);
   }
@@ -265,15 +265,15 @@ export class NodeLease {
   }
 
   /** The annotations that every write contains. */
-  #says(beat: Beat, staysVacated = false): Record<string, string> {
+  #says(beat: Beat, staysVacated?: readonly string[]): Record<string, string> {
     const { bootId, clock } = this.#options;
     const now = formatBeat({ bootId, milliseconds: clock.elapsedMs() });
     const annotations = beat.annotations();
-    const isVacated = (beat.hasVacated === true || staysVacated) && annotations[GUESTS_ANNOTATION] === "{}";
+    const vacated = annotations[GUESTS_ANNOTATION] === "{}" && (beat.vacated ?? staysVacated);
     return {
       ...annotations,
       [BEAT_ANNOTATION]: now,
-      ...(isVacated && { [VACATED_ANNOTATION]: now }),
+      ...(vacated && { [VACATED_ANNOTATION]: [now, ...vacated].join(" ") }),
       ...(this.#wentBackSince === undefined ? {} : { [STORE_WENT_BACK_ANNOTATION]: this.#wentBackSince }),
     };
   }

@@ -61,7 +61,7 @@ export function forcedVerdict(migration: Migration, facts: ForceFacts): ForcedVe
   // A member that has lost the disks has refused the start, so the guest does not run there.
   const lacksData = record?.state === "Recovery" && dataOn(source, guest, facts)?.is !== "Newest";
   const { member, abandoned } = named(view.nodes, source) ?? {};
-  if (member === true && abandoned !== true && !lacksData)
+  if (member === true && abandoned?.includes(name) !== true && !lacksData)
     return failed(
       "SourceOnline",
       `${source} is a member of the cluster, so no data need be lost; migrate without force`,

@@ -424,16 +424,16 @@ describe("a member whose agent is silent", () => {
       watched.observer.look(input(), second * 1000);
     }
     const now = seconds * 1000;
-    const { abandoned = false } = watched.observer.sights(input(), now).get("n1") ?? {};
+    const { abandoned } = watched.observer.sights(input(), now).get("n1") ?? {};
     return { abandoned, mayBeTaken: watched.observer.confirm("n1", input(), now).proven };
   }
   const fenced = { [GUESTS_ANNOTATION]: "{}", [BEAT_ANNOTATION]: "boot:9" };
-  const vacated = { ...fenced, [VACATED_ANNOTATION]: "boot:9" };
-  const stays = { abandoned: false, mayBeTaken: false };
+  const vacated = { ...fenced, [VACATED_ANNOTATION]: "boot:9 web db" };
+  const stays = { abandoned: undefined, mayBeTaken: false };
 
   test("loses its guests after three minutes if it has vacated its host", () => {
     assert.deepEqual(sightAfter(179, "", vacated), stays);
-    assert.deepEqual(sightAfter(180, "", vacated), { abandoned: true, mayBeTaken: true });
+    assert.deepEqual(sightAfter(180, "", vacated), { abandoned: ["web", "db"], mayBeTaken: true });
   });
 
   test("keeps them if its Lease is only free and empty, as after a fence that left an unguarded guest running", () => {

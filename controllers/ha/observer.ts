@@ -20,7 +20,7 @@ import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../kube/index
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { leaseOf } from "./objects.ts";
-import { guestsIn, isVacated } from "./running.ts";
+import { guestsIn, vacatedIn } from "./running.ts";
 import {
   BY_HAND,
   countedFrom,
@@ -113,15 +113,16 @@ export class LeaseObserver {
     const { quorate, members, alive, spokeAt } = currentMembership(this.#observations, now, parameters);
     for (const member of members) this.#lastMember.set(member, now);
     this.#lookForReturn(input.leases, spokeAt, now);
-    const vacant = input.leases.filter(isVacated).map(({ metadata }) => nodeOfLease(metadata.name) ?? "");
+    const vacant = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name) ?? "");
     const since = (node: string) => [node, this.#vacantSince.get(node) ?? now] as const;
     this.#vacantSince = new Map(vacant.filter((node) => members.has(node)).map(since));
-    const abandoned = vacant.filter((node) => this.#isAbandoned(node, input.leases, now));
+    const abandoned = vacant.filter((node) => this.#abandoned(node, input.leases, now));
     this.#verdict = [quorate, [...members], [...alive], this.returns, abandoned].join("|");
   }
 
-  #isAbandoned(node: string, leases: readonly Lease[], now: Milliseconds): boolean {
-    return now - (this.#vacantSince.get(node) ?? now) >= ABANDONED_MS && isVacated(leaseOf(node, leases));
+  /** See `NodeView.abandoned`. */
+  #abandoned(node: string, leases: readonly Lease[], now: Milliseconds): readonly string[] | undefined {
+    return now - (this.#vacantSince.get(node) ?? now) >= ABANDONED_MS ? vacatedIn(leaseOf(node, leases)) : undefined;
   }
 
   /** Signs that the store went back in time, one word for each. A later return has other signs. */
@@ -210,7 +211,7 @@ export class LeaseObserver {
     const { nodes, samples } = samplesOf(input);
     const observations = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
     const isMember = currentMembership(observations, now, parameters).members.has(node);
-    if (isMember && !this.#isAbandoned(node, input.leases, now))
+    if (isMember && !this.#abandoned(node, input.leases, now))
       return { proven: false, reasons: [`node ${node} is a member by a report that was just read`] };
     return this.#fence(found, input, observations, now, isMember);
   }
@@ -222,13 +223,14 @@ export class LeaseObserver {
         const { name } = node.metadata;
         const isMember = members.has(name);
         const { question: _question, ...fence } = this.#fence(node, input, this.#gate, now, isMember);
+        const abandoned = !input.quorumOverride && this.#abandoned(name, input.leases, now);
         const spoke = spokeAt.get(name);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
         const sight = {
           member: isMember,
           agentAlive: alive.has(name),
           fence,
-          ...(!input.quorumOverride && this.#isAbandoned(name, input.leases, now) && { abandoned: true }),
+          ...(abandoned && { abandoned }),
           ...(fenceTime === undefined ? {} : { fenceTime }),
           maySwitchOff: maySwitchOff(node, leaseOf(name, input.leases), {
             isMember,

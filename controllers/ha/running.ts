@@ -1,5 +1,5 @@
 /** What agents say of the guests that have a process on their nodes. Pure. */
-import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, saysVacated } from "../../crds/index.ts";
+import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVacated } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../kube/index.ts";
 
 /** The guests that the agent named in its last renewal. Undefined: it names none, or the CRM has taken the Lease and the names in it are old. */
@@ -18,10 +18,9 @@ export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefi
 const read = new WeakMap<Lease, { readonly guests: ReadonlySet<string> | undefined }>();
 
 /** See `VACATED_ANNOTATION`. An empty list of guests would not do: a fence writes one too, and unguarded guests may run on. */
-export function isVacated(lease: Lease | undefined): boolean {
-  return (
-    lease !== undefined && saysVacated(lease.metadata.annotations) && ["", CRM_HOLDER].includes(leaseHolder(lease))
-  );
+export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {
+  const isFree = lease !== undefined && ["", CRM_HOLDER].includes(leaseHolder(lease));
+  return isFree ? parseVacated(lease.metadata.annotations) : undefined;
 }
 
 /** Nodes whose Leases name the guest, however old they are, sorted. */

@@ -50,7 +50,7 @@ export interface NodeSight {
   readonly maySwitchOff?: boolean;
   /** See NodeView. */
   readonly guestsWait?: boolean;
-  readonly abandoned?: boolean;
+  readonly abandoned?: readonly string[];
 }
 
 export interface ViewInput {
@@ -123,7 +123,7 @@ function nodeView(name: string, input: ViewInput): NodeView {
     ...(sight?.spokeAt === undefined ? {} : { spokeAt: sight.spokeAt }),
     ...(guests === undefined ? {} : { guests }),
     ...(guests === undefined && listed !== undefined && holder !== "" && { lastGuests: listed }),
-    ...(sight?.abandoned === true && { abandoned: true }),
+    ...(sight?.abandoned && { abandoned: sight.abandoned }),
     hardwareFencing: sight?.maySwitchOff === true,
     ...(sight?.guestsWait === true ? { guestsWait: true } : {}),
     ...(sight?.fenceTime === undefined ? {} : { fenceTime: sight.fenceTime }),

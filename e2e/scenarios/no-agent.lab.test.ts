@@ -41,7 +41,7 @@ describe("a host that reboots in order, and whose agent does not start", { skip 
     const { lab, installed } = scene();
     const [n1, n2] = [lab.host("n1"), lab.host("n2")];
     await n1.run("dd", [`of=${disk}`, "conv=notrunc,fsync"], { input: "the last note" });
-    await n1.run("systemctl", ["mask", "kubelet"]);
+    await n1.run("systemctl", ["disable", "kubelet"]);
     await n1.reboot(120_000);
     await assert.rejects(n1.run("systemctl", ["start", "notes"]), /Assertion failed/);
 
@@ -54,8 +54,7 @@ describe("a host that reboots in order, and whose agent does not start", { skip 
   it("takes the guest again when its agent is back", async () => {
     const { lab, installed } = scene();
     const n1 = lab.host("n1");
-    await n1.run("systemctl", ["unmask", "kubelet"]);
-    await n1.run("systemctl", ["start", "kubelet"]);
+    await n1.run("systemctl", ["enable", "--now", "kubelet"]);
     await untilOnline(installed, n1);
     await waitFor(async () => (await n1.output("ls", [`${UNIT}.d`])) === "", 60_000, "the drop-in to go");
     await installed.migrate("web1", "n1");

@@ -29,16 +29,17 @@ function waitForProof({ id, record: { node } }: Case, world: World): Change {
 }
 
 /** Whether a fence by time-outs proves something for this guest: its node has an armed watchdog. */
-function isGuarded({ record, view }: Case, world: World): boolean {
+function isGuarded(guest: Case, world: World): boolean {
+  const { record, view } = guest;
   if (!world.policy.guardedGuestsOnly || record.guarded === true || world.armed.has(record.node)) return true;
   const answer = answerOf(record, view.result);
-  return (answer !== undefined && guards(answer)) || isKnownEmpty(record.node, world);
+  return (answer !== undefined && guards(answer)) || isKnownGone(guest, world);
 }
 
-/** No guest under HA runs on the node, whatever its watchdog does. */
-function isKnownEmpty(node: string, world: World): boolean {
-  const view = named(world.view.nodes, node);
-  return view?.fence.confirmedOff === true || view?.abandoned === true;
+/** The guest does not run on its node, whatever the watchdog does. */
+function isKnownGone({ id, record }: Case, world: World): boolean {
+  const view = named(world.view.nodes, record.node);
+  return view?.fence.confirmedOff === true || view?.abandoned?.includes(id) === true;
 }
 
 /** Without an agent on its node, the guest waits. */
@@ -58,11 +59,9 @@ export function freezeForRestart({ record }: Case, world: World): Change | undef
 
 const ABSENT_MODES: ReadonlySet<string | undefined> = new Set(["Restart", "Shutdown", "Disarmed", "Lost"]);
 
-/** For a frozen guest, time proves nothing. It is fenced only when its host is known to be off, or to run nothing. */
+/** For a frozen guest, time proves nothing. It is fenced only when its host is known to be off, or unable to run it. */
 export function fenceWhenKnownOff(guest: Case, world: World): Change | undefined {
-  return isKnownEmpty(guest.record.node, world) && world.cluster.disarm === undefined
-    ? fenceWithNode(guest, world)
-    : undefined;
+  return isKnownGone(guest, world) && world.cluster.disarm === undefined ? fenceWithNode(guest, world) : undefined;
 }
 
 /** A frozen guest goes on when its agent is back. */

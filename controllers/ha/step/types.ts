@@ -210,8 +210,8 @@ export interface NodeView {
   readonly guests?: ReadonlySet<string>;
   /** Of a silent agent that still holds its Lease: the guests in its last renewal. No other node starts them. */
   readonly lastGuests?: ReadonlySet<string>;
-  /** Its host shut down in order and has been a member again for minutes, but without an agent. No guest under HA can run there. */
-  readonly abandoned?: boolean;
+  /** Its host shut down in order and has been a member again for minutes, but without an agent. These guests cannot run there. */
+  readonly abandoned?: readonly string[];
   /** When the last renewal by its agent was seen. The agent need not hold the Lease. Absent: none since this CRM began to look. */
   readonly spokeAt?: Milliseconds;
   /** Its fence devices may be used now: it is no member, and its agent is silent. */

@@ -72,7 +72,7 @@ export function isLost(world: World, node: string): boolean {
   if (record.state === "Fence") return world.policy.fenceCoversMembers || !view.member;
   const away = !view.member && world.now - record.lastOnline >= world.parameters.fenceDelay;
   if (!world.policy.lostOnlyWithProof) return away;
-  if (view.lease === "crm" || view.abandoned === true) return true;
+  if (view.lease === "crm" || view.abandoned !== undefined) return true;
   return (!view.member && view.fence.proven) || (view.hardwareFencing && away);
 }
 
