@@ -79,7 +79,7 @@ export class Inventory {
 
   /** The local storages, as they are reported. */
   get storages(): StorageReport[] {
-    return [...this.#sights].map(([name, { state }]) => ({ name, state }));
+    return [...this.#sights.values()].map(({ report }) => report);
   }
 
   /** What is known here of a guest, without a new read. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { rfc3339 } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/manual-clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { StorageDriver, VolumeId } from "../storage/index.ts";
@@ -59,10 +60,11 @@ test("a healthy pool whose listing fails has not failed, but nothing starts from
 
 test("a pool that hangs holds up no reader, and has failed after a minute", async () => {
   const { clock, sight, read } = pool({ health: () => new Promise(() => {}) });
+  const failureTime = rfc3339(clock.wallMs());
   const reading = read();
   await clock.advance(59_000);
   await reading;
   assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
   await clock.advance(1_000);
-  assert.equal(sight.state, "Suspended");
+  assert.deepEqual(sight.report, { name: "tank", state: "Suspended", failureTime });
 });

@@ -1,5 +1,6 @@
 /** What one local storage holds, as it was last read. Only what has changed is read again. */
-import type { DiskReport, StorageState } from "../../crds/index.ts";
+import type { DiskReport, StorageReport, StorageState } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { FoundVolume, StorageDriver, VolumeState } from "../storage/index.ts";
@@ -24,7 +25,8 @@ export class StorageSight {
   #areBranchesStale = true;
   #isListed = true;
   #found: StorageState | undefined;
-  #unwellSince: number | undefined;
+  /** `since`: on the clock's elapsedMs. */
+  #unwell: { readonly since: number; readonly failureTime: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
   #reading: Promise<void> | undefined;
@@ -41,8 +43,14 @@ export class StorageSight {
 
   /** As it is reported. */
   get state(): StorageState {
-    const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
+    const hasFailed = this.#clock.elapsedMs() - (this.#unwell?.since ?? Infinity) >= FAILS_AFTER_MS;
     return hasFailed ? (this.#found ?? "Suspended") : "Available";
+  }
+
+  get report(): StorageReport {
+    const { state } = this;
+    const failureTime = state === "Available" ? undefined : this.#unwell?.failureTime;
+    return { name: this.#name, state, ...(failureTime !== undefined && { failureTime }) };
   }
 
   get isCheckDue(): boolean {
@@ -125,7 +133,8 @@ export class StorageSight {
 
   #isFound(state: StorageState, since: number): void {
     this.#found = state;
-    this.#unwellSince = state === "Available" ? undefined : (this.#unwellSince ?? since);
+    const failureTime = rfc3339(this.#clock.wallMs() - (this.#clock.elapsedMs() - since));
+    this.#unwell = state === "Available" ? undefined : (this.#unwell ?? { since, failureTime });
   }
 }
 

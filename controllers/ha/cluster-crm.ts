@@ -286,8 +286,13 @@ export class ClusterCrm {
       ...this.#options,
       mayAct,
       signal,
-      notes: (_, record) =>
-        failoverNotes(record, { elapsedMs: now, wallMs: clock.wallMs() }, (node) => observer.lastMemberAt(node)),
+      notes: (guest, record) =>
+        failoverNotes(
+          record,
+          { elapsedMs: now, wallMs: clock.wallMs() },
+          (node) => observer.lastMemberAt(node),
+          view.guests[guest]?.wroteUntil,
+        ),
       sight: sightOf(objects, view, this.#isSettled(now)),
       confirmFence: (node, leases) =>
         this.#watch.confirm(

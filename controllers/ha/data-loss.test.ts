@@ -57,6 +57,36 @@ describe("the data of a guest", () => {
   });
 });
 
+describe("a guest on a failed storage", () => {
+  const time = (minute) => new Date(at(minute)).toISOString();
+  const oldest = (states, ready = { status: "True", lastTransitionTime: time(10) }) => {
+    const storages = states.map((state, i) => ({
+      ...{ name: `s${i}`, state },
+      ...(state !== "Available" && { failureTime: time(50) }),
+    }));
+    const guest = {
+      metadata: { name: "web1" },
+      spec: { volumes: storages.map(({ name }) => ({ name, storageName: name })) },
+      status: { lastNodeName: "n1", conditions: [{ type: "Ready", ...ready }] },
+    };
+    const inventories = [{ metadata: { name: "n1" }, status: { storages } }];
+    const places = { cluster, inventories, nodes, memberUntil: () => at(55), wallMs: at(55) };
+    return dataOf(web1({ limit: 60 }).resource, guest, [], places).oldestData;
+  };
+  const downSince = (minute) => ({ status: "False", lastTransitionTime: time(minute) });
+
+  it("loses no writes after all its storages were suspended, or after it ceased to work", () => {
+    assert.equal(oldest(["Suspended"]), at(49));
+    assert.equal(oldest(["Full"], downSince(52)), at(51));
+    assert.equal(oldest(["Missing", "Available"], downSince(20)), at(49));
+  });
+
+  it("may still write otherwise", () => {
+    for (const states of [["Full"], ["Missing"], ["Suspended", "Available"]]) assert.equal(oldest(states), at(54));
+    assert.equal(oldest(["Available"], downSince(20)), at(54));
+  });
+});
+
 describe("the condition Fresh", () => {
   const fresh = (limit: number | undefined, state: string, online: readonly string[] = ["n1", "n2", "n3"]) => {
     const { resource, data } = web1(limit === undefined ? {} : { limit });

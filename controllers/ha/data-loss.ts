@@ -3,6 +3,7 @@ import {
   DATA_LOSS_ANNOTATION,
   type DataSources,
   dataByNode,
+  findCondition,
   type Guest,
   type GuestVolume,
   type HAResource,
@@ -15,7 +16,7 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "data" | "oldestData">;
+type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil">;
 
 /** Where data may be. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -39,12 +40,30 @@ export function dataOf(
   const isShared = ({ storageName }: GuestVolume) =>
     sources.cluster.spec.storages?.some(({ name, shared }) => name === storageName && shared) === true;
   if (guest.spec.volumes?.every(isShared) === true && [...found.values()].every(({ is }) => is === "Newest")) return {};
-  const data = Object.fromEntries(found);
+  const wroteUntil = haltedAt(guest, sources.inventories);
+  const known = { data: Object.fromEntries(found), ...(wroteUntil !== undefined && { wroteUntil }) };
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];
-  if (maxDataAgeSeconds === undefined || (accepted !== undefined && accepted === status?.command?.uid)) return { data };
+  if (maxDataAgeSeconds === undefined || (accepted !== undefined && accepted === status?.command?.uid)) return known;
   const node = guest.status?.lastNodeName ?? status?.nodeName ?? guest.status?.nodeName ?? "";
-  return { data, oldestData: memberUntil(node) - maxDataAgeSeconds * 1000 };
+  return { ...known, oldestData: Math.min(memberUntil(node), wroteUntil ?? Infinity) - maxDataAgeSeconds * 1000 };
+}
+
+/**
+ * When a failed storage ended the guest's work. The wait for the report of that failure loses no writes. Undefined if the guest may still write, as
+ * to another storage, or to a file that is open on one that was unmounted.
+ */
+function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
+  const { storages = [] } =
+    inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
+  const used = (guest.spec.volumes ?? []).map(({ storageName }) => storages.find(({ name }) => name === storageName));
+  const failures = used.flatMap((storage) =>
+    storage?.failureTime === undefined ? [] : Date.parse(storage.failureTime),
+  );
+  if (failures.length === 0) return undefined;
+  if (used.every((storage) => storage?.state === "Suspended")) return Math.max(...failures);
+  const ready = findCondition(guest, "Ready");
+  return ready?.status === "False" ? Math.max(Math.min(...failures), Date.parse(ready.lastTransitionTime)) : undefined;
 }
 
 /**

@@ -5,16 +5,20 @@ import { type Moment, wallAt } from "../runtime/index.ts";
 import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
 
-/** @param lastMemberAt when a node was last seen as a member, on the clock that never steps */
+/**
+ * @param lastMemberAt when a node was last seen as a member, on the clock that never steps
+ * @param wroteUntil see `GuestView`
+ */
 export function failoverNotes(
   { failover, command: { data } }: GuestRecord,
   now: Pick<Moment, "elapsedMs" | "wallMs">,
   lastMemberAt: (node: string) => Milliseconds | undefined,
+  wroteUntil = Infinity,
 ): FailoverNotes | undefined {
   if (failover === undefined) return undefined;
   const { from, fencedAt } = failover;
   const lastMember = lastMemberAt(from);
-  const cut = lastMember === undefined ? undefined : wallAt(now, lastMember);
+  const cut = lastMember === undefined ? undefined : Math.min(wallAt(now, lastMember), wroteUntil);
   const { newest, dataTime } = data ?? {};
   const isKnown = cut !== undefined && dataTime !== undefined && !isInFuture(dataTime, now.wallMs);
   return {

@@ -267,6 +267,8 @@ export interface GuestView {
   readonly data?: Readonly<Record<string, NodeData>>;
   /** It is not recovered from data of before this time. Absent: any will do. */
   readonly oldestData?: number;
+  /** A failed storage ended its work at this time, in milliseconds since the epoch. */
+  readonly wroteUntil?: number;
   /** A person wants it recovered on this node, and has accepted the age of the data there. */
   readonly forcedTo?: string;
   /** `backup`, `snapshot-delete` … Recovery removes locks that a dead node can no longer release. */
