@@ -67,3 +67,6 @@ export function agentManager(node: string): string {
 
 /** Reason of the condition Ready of a ReplicationJob whose last run began in the future. */
 export const CLOCK_AHEAD = "ClockAhead";
+
+/** How often the status of a ReplicationJob with an interval is written, while its runs succeed. */
+export const SHOWN_EVERY_SECONDS = 60;
