@@ -272,6 +272,7 @@ export class World implements Stage {
         node: status?.nodeName ?? null,
         running_on: this.guests.nodesOf(name)[0] ?? null,
         ...(state === undefined ? {} : { state }),
+        ...(this.disks.writers.has(name) && { branches: this.disks.branchesOf(name) }),
       });
     }
   }

@@ -108,6 +108,33 @@ const HISTORIES = {
     steps: { 60: { op: "node.shutdown", node: "node1" } },
     ...{ ends: "node2", lost: 0, defect: "no-last-difference" },
   },
+  "a shutdown with two targets leaves no recovery point": {
+    jobs: both,
+    steps: { 30: { op: "node.shutdown", node: "node1" }, 45: power("node1", true), 70: run("node2") },
+    ...{ lost: 0, branches: 0, settles: 10 },
+  },
+  "moves and maintenance with two targets leave no recovery point": {
+    long: true,
+    jobs: both,
+    steps: {
+      30: move("node2"),
+      50: want("stopped"),
+      60: move("node3"),
+      75: want("started"),
+      90: maintenance("node3", true),
+      120: maintenance("node3", false),
+    },
+    ...{ ends: "node3", lost: 0, branches: 0 },
+  },
+  "the wait for the report of a lost pool is no age of the copies": {
+    long: true,
+    ...{
+      jobs: { node2: { interval: 5 } },
+      guest: { max_data_age: 20 },
+      steps: { 45: { op: "pool.lose", node: "node1" } },
+    },
+    ...{ ends: "node2", lost: 6, settles: 110 },
+  },
   "an interval of 5 s loses seconds": {
     long: true,
     ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, steps: { 93: power("node1", false) } },
@@ -151,8 +178,9 @@ for (const [name, history] of Object.entries(HISTORIES)) {
     assert.ok(starts.length > 1, "it was started again");
     for (const { record, newest, t } of starts)
       assert.ok(newest - record <= history.lost, `${record} of ${newest} at ${t}`);
-    const { running_on } = events.find((event) => event.class === "final" && event.subject === service);
+    const { running_on, branches } = events.find((event) => event.class === "final" && event.subject === service);
     assert.equal(running_on, history.ends ?? starts.at(-1).node);
+    if (history.branches !== undefined) assert.equal(branches, history.branches);
   });
   if (!LONG || history.defect === undefined) continue;
   test(`the planted defect ${history.defect} is found where ${name}`, async () => {

@@ -70,6 +70,13 @@ export class Disks {
     return pool;
   }
 
+  /** How many kept branches the guest has on all hosts. */
+  branchesOf(name: string): number {
+    const vmid = this.writers.get(name)?.volumes[0]?.vmid;
+    return this.pools.flatMap(({ branches }) => [...branches.values()]).filter(({ volume }) => volume.vmid === vmid)
+      .length;
+  }
+
   /** Guests end with a pool that goes missing. On one that is full or suspended they stand still. */
   setPool(node: string, state: PoolState, { isEmpty = false } = {}): void {
     const pool = this.pool(node);

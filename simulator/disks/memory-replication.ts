@@ -57,6 +57,11 @@ export class MemoryReplication implements ReplicationStorage {
     return snapshots.some((snapshot) => snapshot.id === since.id && snapshot.content === content);
   }
 
+  async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {
+    const volume = (await this.#access.read()).get(id);
+    return snapshotOf(volume, earlier).content === snapshotOf(volume, later).content;
+  }
+
   async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
     const pool = await this.#access.change();
     requireBase(pool, id, { from: newest.id, to: newest.id });
