@@ -112,6 +112,15 @@ describe("a guest whose node is online", () => {
     assert.deepEqual([moves.state, moves.node, moves.target], ["Relocate", "n3", "n2"]);
   });
 
+  it("waits for the end of its backoff before that node tries again, and takes no older copy meanwhile", () => {
+    const nodes = { n1: node(), n3: node({ maintenance: true, agentMode: "Maintenance" }) };
+    const stateAfter = (notBefore) => {
+      const record = { state: "Recovery", since: -60_000, moveBackoff: { failures: 1, notBefore } };
+      return after({ dataTimes: { n1: minute, n2: hour, n3: Infinity } }, { nodes, record }).state;
+    };
+    assert.deepEqual([stateAfter(Infinity), stateAfter(-1)], ["Recovery", "Relocate"]);
+  });
+
   it("is not started on disks that only a restored status takes for the newest", () => {
     const given = { nodes: { n1: node({ guests: new Set() }) }, record: { state: "RequestStart" } };
     assert.equal(after({ dataTimes: { n1: "Outdated", n2: Infinity }, running: false }, given).state, "Recovery");

@@ -88,6 +88,7 @@ function byWayOfHolder({ id, record, view }: Case, best: string | undefined, wor
   if (node === undefined) return undefined;
   const target = view.forcedTo ?? place(id, { ...record, node, triedNodes: [node] }, "retry", world).node;
   if (target === undefined || target === node) return undefined;
+  if (world.now < (record.moveBackoff?.notBefore ?? 0)) return WAIT;
   const change = move({ id, record: { ...record, node }, view }, { target, mode: "restart", cause: "placement" });
   return { ...change, bind: node, record: { node, target, guarded: true } };
 }
