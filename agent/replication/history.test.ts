@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { fc } from "../../lib/testing/properties.ts";
-import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
+import { ANY_NODE, Guarantee, marked, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
 import { leftovers, planCleanup, planVolume } from "./planner.ts";
 
@@ -22,6 +22,8 @@ interface Node {
   unheardBy?: string | undefined;
   /** Written to after its newest snapshot. */
   modified: boolean;
+  /** By job: versions that came with runs which were broken off before their cleanup. The next cleanup removes as many. */
+  readonly untidy: Map<string, number>;
   tookOverAt?: number;
   down: boolean;
 }
@@ -107,17 +109,20 @@ class World {
     if (!goesOn()) return false;
     let base = plan.kind === "incremental" ? plan.base : undefined;
     const sent = [...plan.via, made];
-    const had = source.versions.filter(
-      ({ order, newestOn }) => order <= (base?.order ?? -1) && newestOn?.includes(target.name),
+    const storage = { mark: (_, marks) => store(source, marks) };
+    const guarantee = new Guarantee({ storage, volume: id, job, source: source.name, target: to, others });
+    void guarantee.begins(
+      state(source),
+      base,
+      sent.map((one) => ({ to: one })),
+      base?.name,
     );
-    mark(source, target.name, made.id);
-    for (const one of [...had.slice(0, 1), ...(base === undefined ? [] : [base]), ...sent.slice(0, 1)])
-      mark(source, target.name, one.id, true);
     for (const one of sent) {
       if (base === undefined) assert.ok(!target.exists);
       else assert.equal(target.versions.at(-1)?.id, base.id, "ZFS: does not match incremental source");
       Object.assign(target, { exists: true, replicaOf: job, modified: false });
       target.versions.push(snapshot(one.name, one.id, ++this.#next));
+      for (const { untidy } of one === made ? [source, target] : [target]) untidy.set(job, (untidy.get(job) ?? 0) + 1);
       if (plan.kind === "full") target.begunBy = source.name;
       if (one === made && target.begunBy !== undefined)
         Object.assign(target, { begunBy: undefined, unheardBy: source.name });
@@ -142,8 +147,10 @@ class World {
     if (!goesOn()) return true;
     const old = planCleanup(job, state(source), state(target), keep, others, [...this.targets.keys()]);
     remove(target, old.target);
+    target.untidy.clear();
     if (!goesOn()) return true;
     remove(source, old.source);
+    source.untidy.delete(job);
     return true;
   }
 
@@ -211,7 +218,6 @@ const step = fc.oneof(
   },
 );
 
-// With new seeds about one history in 100,000 fails: a copy is refused then, and nothing of it is overwritten.
 test("wherever the guest has been, every copy can go on from wherever it is; and what is kept for that is bounded", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (history) => {
@@ -232,9 +238,9 @@ test("wherever the guest has been, every copy can go on from wherever it is; and
       const needed = JOBS.length + 1 + 2 * (NAMES.length - 1) + 1;
       // And each time that the guest changed its node, what its jobs and the move had sent last: until all were sent to.
       const atChange = JOBS.length + 1;
-      for (const { name, versions } of world.nodes.values())
+      for (const { name, versions, untidy } of world.nodes.values())
         assert.ok(
-          versions.length <= needed + atChange * world.takeOvers,
+          versions.length <= [...untidy.values()].reduce((a, b) => a + b, needed + atChange * world.takeOvers),
           `${name} keeps ${versions.length} snapshots after ${world.takeOvers} changes`,
         );
       sendToAll(world);
@@ -252,6 +258,16 @@ test("a guest that went n1, n2, n1, n3, n1 leaves n2 a base in common", () => {
   for (const to of ["n2", "n1", "n3", "n1"] as const) world.move(to);
   assert.equal(world.owner, "n1");
   assert.equal(planVolume(state(world.at("n1")), state(world.at("n2"))).kind, "incremental");
+});
+
+test("a run is broken off after a version that its job once made for another node: the copy goes on", () => {
+  const world = new World();
+  world.run("100-0", "n2");
+  world.run("100-1", "n3");
+  world.run("100-0", "n4");
+  assert.ok(!world.run("100-0", "n2", 3));
+  world.run("100-0", "n4");
+  everyCopyGoesOn(world);
 });
 
 for (const last of ["n2", "n3"] as const) {
@@ -289,13 +305,11 @@ function everyCopyGoesOn(world: World): void {
       if (to.name === world.owner || to.replicaOf === undefined || isForlorn(to, from)) continue;
       const source =
         from.name === world.owner ? state(from) : { ...state(from), tookOverAt: from.versions.at(-1)?.order ?? 0 };
-      for (const job of [...JOBS, MOVE]) {
-        const plan = planVolume(source, state(to));
-        assert.ok(
-          plan.kind === "incremental",
-          `${job} from ${from.name} to ${to.name}: ${plan.kind === "conflict" ? plan.message : plan.kind}`,
-        );
-      }
+      const plan = planVolume(source, state(to));
+      assert.ok(
+        plan.kind === "incremental",
+        `from ${from.name} to ${to.name}: ${plan.kind === "conflict" ? plan.message : plan.kind}`,
+      );
     }
   }
 }
@@ -306,7 +320,7 @@ function isForlorn({ begunBy, unheardBy }: Node, source: Node): boolean {
 }
 
 function node(name: Name): Node {
-  return { name, exists: false, versions: [], replicaOf: undefined, modified: false, down: false };
+  return { name, exists: false, versions: [], replicaOf: undefined, modified: false, untidy: new Map(), down: false };
 }
 
 function snapshot(name: string, of: string, order: number): Version {
@@ -327,11 +341,16 @@ function state({ exists, versions, replicaOf, modified, tookOverAt }: Node): Vol
 function mark(on: Node, name: string, of: string | undefined, also = name === ANY_NODE): void {
   if (!on.versions.some((one) => one.id === of)) return;
   on.versions = on.versions.map((one) => {
-    const stay = (one.newestOn ?? []).filter((marked) => marked !== name || (also && one.id !== of));
+    const stay = (one.newestOn ?? []).filter((each) => each !== name || (also && one.id !== of));
     const newestOn = one.id === of ? [...stay, name] : stay;
     const { newestOn: _, ...rest } = one;
     return newestOn.length === 0 ? rest : { ...rest, newestOn };
   });
+}
+
+function store(on: Node, marks): void {
+  const changes = new Map(marked(on.versions, marks).map(({ version, newestOn }) => [version, newestOn]));
+  on.versions = on.versions.map((one) => (changes.has(one) ? { ...one, newestOn: changes.get(one) } : one));
 }
 
 function remove(on: Node, refs: readonly { id: string }[]): void {

@@ -127,7 +127,7 @@ export class Guarantee {
     steps: readonly Step[],
     whole: string | undefined,
   ): Promise<void> {
-    const { storage, volume, target: node } = this.#run;
+    const { storage, volume, job, target: node } = this.#run;
     const had = versions.filter(
       ({ order, newestOn }) => base !== undefined && order <= base.order && newestOn?.includes(node),
     );
@@ -136,8 +136,8 @@ export class Guarantee {
     const mayHave = [
       ...had.filter(({ name }, i) => i === 0 || name === whole),
       ...(base?.job === undefined ? [] : [base]),
-      ...own.slice(0, 1),
-      ...own.slice(-1),
+      // A copy that ends with a version of its own job looks like the result of a whole run, and is never taken back.
+      ...own.filter(({ name }, i) => i === 0 || i === own.length - 1 || makerOf(volume, name) === job),
     ];
     await storage.mark(volume, [{ node }, ...mayHave.map(({ id }) => ({ node, id, also: true as const }))], versions);
   }
