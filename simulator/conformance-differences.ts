@@ -1,8 +1,6 @@
 /** Where the shipped parts end a guest of a conformance scenario otherwise than the reference system does, and why. */
 export interface Difference {
   readonly why: string;
-  /** A shortcoming that is known, and not a decision. No guest runs twice by it. */
-  readonly isUnintended?: true;
   /** Scenario -> guest -> how it ends. */
   readonly ends: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
@@ -74,26 +72,6 @@ export const DIFFERENCES: readonly Difference[] = [
       },
       "crs-dynamic-auto-rebalance4": {
         "vm:105": "Started on node2, runs on node2",
-      },
-    },
-  },
-  {
-    why: "A guest that runs already is taken under HA before its agent has reported it, and is moved by a restart to balance the load.",
-    isUnintended: true,
-    ends: {
-      "crs-static-rebalance2": {
-        "vm:100": "Started on node1, runs on node1",
-        "vm:101": "Started on node2, runs on node2",
-      },
-    },
-  },
-  {
-    why: "Of two guests that must be apart, the one on its preferred node gives way to the one that starts there. Then each blocks the other's preferred node.",
-    isUnintended: true,
-    ends: {
-      "resource-affinity-with-node-affinity-strict-negative3": {
-        "vm:101": "Started on node1, runs on node1",
-        "vm:103": "Started on node2, runs on node2",
       },
     },
   },

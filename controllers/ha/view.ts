@@ -188,8 +188,9 @@ function guestViews(
   return views;
 }
 
-function readiness(guest: Guest): Pick<GuestView, "isUnready"> {
-  return guest.status?.state === "Running" && findCondition(guest, "Ready")?.status === "False"
+function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {
+  if (guest.status?.state === undefined) return { isUnreported: true };
+  return guest.status.state === "Running" && findCondition(guest, "Ready")?.status === "False"
     ? { isUnready: true }
     : {};
 }

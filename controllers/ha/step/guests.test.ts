@@ -5,7 +5,7 @@ import { Draft } from "./draft.ts";
 import { decideGuest } from "./guests.ts";
 import type { GuestRecord } from "./index.ts";
 import { compileRules } from "./rules.ts";
-import { guest, node, view } from "./testing/views.ts";
+import { guest, node, step, view } from "./testing/views.ts";
 
 const web = guest("n1", { requested: "Stopped", stopTimeoutSeconds: 30 });
 const record: GuestRecord = {
@@ -50,4 +50,25 @@ test("a relocation after a failed start is counted", () => {
   const state = initialCrmState({ web: started }, { n1: "Online", n2: "Online" }, 0);
   const { state: after } = crmStep(state, failed, 5000, DEFAULT_CRM_PARAMETERS);
   assert.deepEqual([after.guests.web?.target, after.guests.web?.relocations], ["n2", 1]);
+});
+
+const stopped = { state: "RequestStart", command: { uid: "0.1", action: "None" } } as const;
+
+test("a guest that starts gives way to a running guest that it must be apart from", () => {
+  const guests = { db: guest("n1"), web: guest("n1", { running: false }) };
+  const rules = [{ id: "r", kind: "keep-apart", guests: ["db", "web"] }];
+  const { queued: _queued, ...started } = record;
+  const state = initialCrmState({ db: started, web: { ...started, ...stopped } }, { n1: "Online", n2: "Online" }, 0);
+  const { db, web } = crmStep(state, { ...given, guests, rules }, 5000, DEFAULT_CRM_PARAMETERS).state.guests;
+  assert.deepEqual([db?.state, web?.state, web?.target], ["Started", "RequestStartBalance", "n2"]);
+});
+
+test("rebalanceOnStart waits until the agent has said whether a new guest runs", () => {
+  const policy = { scheduler: "static", rebalanceOnStart: true } as const;
+  const stateWith = (change) => {
+    const guests = { web: guest("n1", { running: false, ...change }) };
+    return step({ web: "n1" }, view({ guests, policy }), stopped).state.guests.web?.state;
+  };
+  assert.equal(stateWith({ isUnreported: true }), "RequestStart");
+  assert.notEqual(stateWith({}), "RequestStart");
 });

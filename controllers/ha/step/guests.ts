@@ -11,7 +11,7 @@ import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
 import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, waitUntilItLeft } from "./moves.ts";
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
-import { place } from "./placement.ts";
+import { place, placesOf } from "./placement.ts";
 import { leaveMaintainedNode, recover } from "./recovery.ts";
 import { obeyRequest } from "./requests.ts";
 import type { DecidedState, Outcome } from "./types.ts";
@@ -35,7 +35,7 @@ import { isDraining, isOnline, type World } from "./world.ts";
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
 
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
-  RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, start],
+  RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startApart, start],
   RequestStartBalance: MOVING,
   Started: [
     fenceWithNode,
@@ -133,6 +133,22 @@ function startWhereLoadIsLow({ id, record, view }: Case, world: World): Change |
   // Just after the start of a cluster, some agents are not there yet. Placing guests now would crowd the first nodes.
   const isEarly = world.now - record.since < world.parameters.startGrace;
   if (world.policy.startWaitsForAgents && isEarly && isAgentMissing(world)) return WAIT;
+  // The unit of a new Guest may be running already, and a move would restart it.
+  if (isEarly && view.isUnreported) return WAIT;
+  return placeBeforeStart({ id, record, view }, world);
+}
+
+/** The guest that starts gives way to a running guest that it must be apart from. */
+function startApart(guest: Case, world: World): Change | undefined {
+  const { id, record, view } = guest;
+  if (!world.policy.apartBeforePreference || view.running || view.requested !== "Started") return undefined;
+  const runsHere = (partner: string) =>
+    named(world.view.guests, partner)?.running === true && placesOf(partner, world).at(-1) === record.node;
+  const isBlocked = isOnline(world, record.node) && world.rules.apart.get(id)?.some(runsHere) === true;
+  return isBlocked ? placeBeforeStart(guest, world) : undefined;
+}
+
+function placeBeforeStart({ id, record }: Case, world: World): Change | undefined {
   const { node } = place(id, record, "start", world);
   if (node === undefined || world.cluster.disarm !== undefined) return undefined;
   const moved = node !== record.node;

@@ -251,6 +251,8 @@ export interface GuestView {
   readonly runsOn?: readonly string[];
   /** Runs on its node, as the agent there last reported. */
   readonly running: boolean;
+  /** No agent has said yet whether it runs. */
+  readonly isUnreported?: true;
   /** It runs, but has a fault or fails its probe. */
   readonly isUnready?: true;
   /** It has run for so long that earlier crashes do not count. Only told of a guest that has crashed. */
