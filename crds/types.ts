@@ -3149,7 +3149,7 @@ export interface Failover {
    */
   reason?: string;
   /**
-   * When the node was last seen as a member.
+   * When the node was last seen as a member, or a failed storage ended the guest's work.
    */
   cutTime?: string;
   /**
@@ -4173,6 +4173,10 @@ export interface StorageReport {
    * Guests use only a storage that is Available. Another state is reported when it has lasted for a minute.
    */
   state: StorageState;
+  /**
+   * When the agent first found it not Available. Absent while it is reported as Available.
+   */
+  failureTime?: string;
 }
 
 /**

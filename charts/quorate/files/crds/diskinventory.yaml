@@ -103,6 +103,10 @@ spec:
                         type: string
                         enum: [Available, Missing, Suspended, Full]
                         description: Guests use only a storage that is Available. Another state is reported when it has lasted for a minute.
+                      failureTime:
+                        type: string
+                        format: date-time
+                        description: When the agent first found it not Available. Absent while it is reported as Available.
                 disks:
                   type: array
                   maxItems: 4096

@@ -437,7 +437,7 @@ spec:
                     cutTime:
                       type: string
                       format: date-time
-                      description: When the node was last seen as a member.
+                      description: When the node was last seen as a member, or a failed storage ended the guest's work.
                     fenceTime:
                       type: string
                       format: date-time
