@@ -4,7 +4,6 @@
  */
 import {
   type ClusterNode,
-  CRM_HOLDER,
   decidedOf,
   GUESTS_ANNOTATION,
   type Guest,
@@ -14,7 +13,7 @@ import {
   parseRunningGuests,
   type ReplicationJob,
 } from "../../crds/index.ts";
-import { type Lease, leaseHolder } from "../../kube/index.ts";
+import type { Lease } from "../../kube/index.ts";
 import type { Given } from "../binding.ts";
 import { adoptGuest, type GuestAdoption, type On } from "./adopt-guest.ts";
 
@@ -79,8 +78,8 @@ function placesOf({ metadata: { name }, status }: Guest, { nodes, leases, resour
   if (last !== undefined) places.set(last, `it ran last on ${last}`);
   const owner = resources.find(({ metadata }) => metadata.name === name)?.status?.nodeName;
   if (owner !== undefined) places.set(owner, `its HAResource has it on ${owner}`);
-  // The names in a Lease count, however old they are, until the node is fenced.
-  const inLeases = leases.filter((lease) => leaseHolder(lease) !== CRM_HOLDER && isNamedIn(lease, name));
+  // The names in a Lease count, however old they are, until a fence removes them.
+  const inLeases = leases.filter((lease) => isNamedIn(lease, name));
   const onHosts = nodes.filter(({ status }) => status?.sought?.guests?.some((one) => one.name === name && one.running));
   const running = [
     ...inLeases.map(({ metadata }) => nodeOfLease(metadata.name)),

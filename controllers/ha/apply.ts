@@ -1,4 +1,12 @@
-import { CRM_HOLDER, GUESTS, GUESTS_ANNOTATION, MANAGERS, nodeLeaseName } from "../../crds/index.ts";
+import {
+  CRM_HOLDER,
+  formatRunningGuests,
+  GUESTS,
+  GUESTS_ANNOTATION,
+  MANAGERS,
+  nodeLeaseName,
+  parseRunningGuests,
+} from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, takeLease } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -83,9 +91,8 @@ async function take(
   }
   const { confirmedBy, reasons: why, proof } = await confirm(node, context);
   requireMayAct(context);
-  // A compare-and-swap on the revision that the gate judged. If the agent has renewed since, the agent wins. The node's guests no longer run.
-  // Only its agent may name running guests again.
-  const annotations = { [GUESTS_ANNOTATION]: "{}" };
+  // A compare-and-swap on the revision that the gate judged. If the agent has renewed since, the agent wins.
+  const annotations = { [GUESTS_ANNOTATION]: confirmedBy === undefined ? guestsWithoutHa(lease, objects) : "{}" };
   const claim = { holder: CRM_HOLDER, durationSeconds: 3600, annotations };
   await takeLease(context.client, lease, claim, { clock: context.clock, signal: context.signal });
   context.fences.set(node, {
@@ -94,6 +101,13 @@ async function take(
     ...(proof === undefined ? {} : { proof }),
   });
   context.log.warn({ node, why }, "lease taken: the node is fenced");
+}
+
+/** They may outlive a fence by time, because the host's watchdog may have been closed. */
+function guestsWithoutHa({ metadata }: Lease, { resources }: ClusterObjects): string {
+  const named = new Map(parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]));
+  for (const resource of resources) named.delete(resource.metadata.name);
+  return formatRunningGuests(named);
 }
 
 /**
