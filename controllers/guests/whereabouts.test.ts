@@ -69,8 +69,10 @@ describe("a guest without a node is new", () => {
   test("also while a host is off: nothing says that it was there", () => assert.equal(says({ silent: ["n3"] }), "New"));
   test("not before the agents of all hosts that are there have said so", () =>
     assert.match(says({ silent: ["n3"], alive: ["n1", "n2", "n3"] }), /^HostsAsked: the agent of n3 has not said yet/));
-  test("when the process in an old Lease ended with its host", () =>
-    assert.equal(says({ silent: ["n3"], leases: { n3: '{"web":""}' }, holder: CRM_HOLDER }), "New"));
+  test("when a fence has removed it from the Lease, and not while the fence has left it there", () => {
+    assert.equal(says({ silent: ["n3"], leases: { n3: "{}" }, holder: CRM_HOLDER }), "New");
+    assert.deepEqual(given({ silent: ["n3"], leases: { n3: '{"web":""}' }, holder: CRM_HOLDER }), { nodeName: "n3" });
+  });
 });
 
 describe("a guest whose status was lost belongs where it was", () => {
