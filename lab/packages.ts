@@ -37,6 +37,7 @@ const PACKAGES = [
   "openipmi",
   "spin",
   "gcc",
+  "tcc",
   "libc6-dev",
 ];
 

@@ -31,12 +31,14 @@ async function check(
     const flags = Object.entries(defines).map(([name, value]) => (value === true ? `-D${name}` : `-D${name}=${value}`));
     await execa("spin", ["-a", ...flags, model], { cwd: folder, timeout: 180_000 });
     const mode = property === "never-twice" ? ["-DSAFETY"] : [];
-    await execa("gcc", [isLarge ? "-O2" : "-O0", "-w", ...mode, "-DCOLLAPSE", "-DMEMLIM=4000", "-o", "pan", "pan.c"], {
+    // tcc takes a twentieth of gcc's time, which is most of a small search.
+    const [compiler, ...optimise] = isLarge ? ["gcc", "-O2"] : ["tcc"];
+    await execa(compiler, [...optimise, "-w", ...mode, "-DCOLLAPSE", "-DMEMLIM=4000", "-o", "pan", "pan.c"], {
       cwd: folder,
       timeout: 180_000,
     });
     const search = property === "never-twice" ? ["-m1000000", "-noclaim"] : ["-a", "-m1000000"];
-    const { stdout } = await execa("./pan", search, { cwd: folder, timeout: 900_000 });
+    const { stdout } = await execa("./pan", [...search, "-w20"], { cwd: folder, timeout: 900_000 });
     const errors = /errors: (\d+)/.exec(stdout);
     const states = /(\d+) states, stored/.exec(stdout);
     assert.ok(errors && states, `spin gave no verdict:\n${stdout}`);

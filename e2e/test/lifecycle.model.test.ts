@@ -14,7 +14,7 @@ async function search(...flags: string[]) {
   const cwd = mkdtempSync(join(tmpdir(), "quorate-model-"));
   try {
     await execa("spin", ["-a", ...flags, model], { cwd });
-    await execa("gcc", ["-w", "-DSAFETY", "-o", "pan", "pan.c"], { cwd });
+    await execa("tcc", ["-w", "-DSAFETY", "-o", "pan", "pan.c"], { cwd });
     const { stdout } = await execa("./pan", ["-m1000000"], { cwd });
     assert.doesNotMatch(stdout, /max search depth too small|out of memory/, "the search was cut short");
     return stdout;
