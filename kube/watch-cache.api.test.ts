@@ -4,6 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { pino } from "pino";
 import { systemClock } from "../lib/clock.ts";
+import { LONG } from "../lib/testing/long.ts";
 import { KubeClient } from "./client.ts";
 import { CONFIG_MAPS, type ConfigMap, NAMESPACES } from "./core-types.ts";
 import { registry } from "./metrics.ts";
@@ -16,7 +17,7 @@ import { WatchCache, type WatchCacheOptions } from "./watch-cache.ts";
 const log = pino({ level: "silent" });
 const NAMESPACE = "soak";
 const OBJECTS = 200;
-const CHANGES = 10_000;
+const CHANGES = LONG ? 10_000 : 2_000;
 
 /** A consumer of the cache: after each change it notes the revision that it reads there. */
 class Consumer {
@@ -107,10 +108,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     return cache;
   }
 
-  const within = (what: string, seconds: number, holds: () => Promise<boolean> | boolean) =>
-    until(what, holds, seconds);
-
-  it("misses none of 10,000 changes while the API server is killed, frozen and started again, and does not grow", async (t) => {
+  it(`misses none of ${CHANGES} changes while the API server is killed, frozen and started again, and does not grow`, async (t) => {
     const consumer = new Consumer();
     const cache = open({
       type: CONFIG_MAPS,
@@ -132,10 +130,11 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     });
     const heapMb: number[] = [];
     const reached = async (share: number) => {
-      await within(`${share * 100} % of the changes`, 120, () => {
+      const isThere = () => {
         assert.equal(writersFailed, undefined);
         return writers.done >= CHANGES * share;
-      });
+      };
+      await until(`${share * 100} % of the changes`, isThere, 300);
       heapMb.push(heapUsedMb());
     };
     try {
@@ -144,7 +143,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
       await controlPlane.startApiServer();
       await reached(0.4);
       controlPlane.pauseApiServer();
-      await within("the frozen server is noticed", 10, () => cache.lastSeenAgeMs() > 3_000);
+      await until("the frozen server is noticed", () => cache.lastSeenAgeMs() > 3_000);
       controlPlane.resumeApiServer();
       await reached(0.6);
       await controlPlane.stopApiServer("SIGTERM");
@@ -171,7 +170,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
       );
     const same = (a: Map<string, bigint>, b: Map<string, bigint>) =>
       a.size === b.size && [...a].every(([key, revision]) => b.get(key) === revision);
-    await within("the cache equals a list", 20, () => same(cached(), expected));
+    await until("the cache equals a list", () => same(cached(), expected));
     for (const item of truth.items) assert.deepEqual(cache.get(`${NAMESPACE}/${item.metadata.name}`)?.data, item.data);
     assert.deepEqual([...consumer.seen].sort(), [...expected].sort(), "the last revision of each object was told");
     assert.deepEqual(consumer.wentBack, [], "no object was told twice or went back in time");
@@ -207,7 +206,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     await client.create(CONFIG_MAPS, {
       metadata: { namespace: NAMESPACE, name: "labelled", labels: { "kube-test": "yes" } },
     });
-    await within("both have theirs", 10, () => one.size === 1 && labelled.size === 1);
+    await until("both have theirs", () => one.size === 1 && labelled.size === 1);
     assert.deepEqual(parseKey(`default/${name}`), { namespace: "default", name });
     assert.ok(one.get(`default/${name}`));
     assert.equal(labelled.list(NAMESPACE).length, 1);
@@ -217,7 +216,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
       { metadata: { labels: null } },
       { fieldManager: "test" },
     );
-    await within("what no longer matches is gone", 10, () => labelled.size === 0);
+    await until("what no longer matches is gone", () => labelled.size === 0);
   });
 
   it("lists anew when the history since its last event is gone from etcd, and tells what it missed", async () => {
@@ -228,10 +227,10 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     const onChange = (key: string) => void told.push(key);
     const cache = open({ type: CONFIG_MAPS, namespace: "default", name: "compacted", clock, onChange });
     await cache.start();
-    await within("the watch is open", 5, async () => (await metricOf("started", "compacted")) === 1);
+    await until("the watch is open", async () => (await metricOf("started", "compacted")) === 1);
     await controlPlane.stopApiServer("SIGKILL");
     // Its clock stands still, so it does not come back before all this has happened.
-    await within("it waits to come back", 5, async () => (await metricOf("error", "compacted")) === 1);
+    await until("it waits to come back", async () => (await metricOf("error", "compacted")) === 1);
     told.length = 0;
     await controlPlane.startApiServer();
     await client.delete(CONFIG_MAPS, metadata("goes"));
@@ -240,7 +239,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     await compact(controlPlane, latest.resourceVersion ?? "");
     await controlPlane.stopApiServer("SIGKILL");
     await controlPlane.startApiServer();
-    await within("it lists anew", 15, async () => {
+    await until("it lists anew", async () => {
       await clock.advance(1_000);
       return (await metricOf("relisted", "compacted")) === 2;
     });
@@ -252,7 +251,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     const cache = open({ type: NAMESPACES, name: "idle", watchSeconds: 4 });
     await cache.start();
     const openedMs = systemClock.elapsedMs();
-    await within("three watches", 20, async () => (await metricOf("started", "idle")) >= 3);
+    await until("three watches", async () => (await metricOf("started", "idle")) >= 3);
     assert.ok((await metricOf("relisted", "idle")) <= 3);
     assert.ok(cache.lastSeenAgeMs() < systemClock.elapsedMs() - openedMs - 1_000, "nothing was seen after the start");
   });

@@ -61,7 +61,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   api: {
     about: "leader election and outages of a real API server, in real time",
     only: ["controllers/ha/api-flaps.api.test.ts", "kube/election.api.test.ts"],
-    also: ["agent/replication/transfer/admission.api.test.ts"],
+    also: ["agent/replication/transfer/admission.api.test.ts", "kube/watch-cache.api.test.ts"],
   },
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
