@@ -26,7 +26,7 @@ describe("a start on a real API server", { skip }, () => {
   before(async () => {
     controlPlane = await startControlPlane();
     await controlPlane.kubectl(["apply", "--server-side", "-f", crds]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
+    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
     await controlPlane.kubectl(["apply", "-f", join(crds, "admission", "lease-epoch.yaml")]);
     await createNamespaces(controlPlane, [namespace]);
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);

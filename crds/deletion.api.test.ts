@@ -37,7 +37,7 @@ describe("what is in use", { skip }, () => {
   before(async () => {
     controlPlane = await startControlPlane({ cluster: true });
     await run(["apply", "--server-side", "-f", import.meta.dirname]);
-    await run(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
+    await run(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
     const namespaces = ["lab", "disarmed", "fresh", "ends"];
     await createNamespaces(controlPlane, namespaces);
     await run(["apply", "-f", "-"], {

@@ -58,7 +58,7 @@ describe("the Lease of a node", { skip }, () => {
   });
 
   it("goes with its namespace", async () => {
-    assert.equal(await complaint(controlPlane, ["delete", "namespace", "ends", "--wait", "--timeout=90s"]), undefined);
+    assert.equal(await complaint(controlPlane, ["delete", "namespace", "ends", "--wait", "--timeout=120s"]), undefined);
   });
 });
 

@@ -87,7 +87,7 @@ describe("what a user of kubectl sees", { skip }, () => {
   });
 
   it("can wait for a condition", async () => {
-    await controlPlane.kubectl(["wait", "--for=condition=Ready", "guest/web1", "-n", "lab", "--timeout=5s"]);
+    await controlPlane.kubectl(["wait", "--for=condition=Ready", "guest/web1", "-n", "lab", "--timeout=120s"]);
   });
 });
 

@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
 import { type LocalControlPlane, openControlPlane } from "../kube/testing/control-plane/index.ts";
 import { QuorateError } from "../lib/errors.ts";
-import { type ProcessIdentity, processLives } from "../tools/index.ts";
+import { type ProcessIdentity, processLives, SHORT_LIVED_GO } from "../tools/index.ts";
 import { LabCgroups } from "./cgroups.ts";
 import { LabHost } from "./host.ts";
 import { insidePrefix } from "./namespace.ts";
@@ -63,7 +63,9 @@ export class Lab implements AsyncDisposable {
   async kubectl(args: readonly string[], options: RunOptions = {}): Promise<string> {
     const { kubectl = "kubectl" } = this.record;
     const shownAs = `kubectl ${args.join(" ")}`;
-    return (await run([kubectl, `--kubeconfig=${this.kubeconfig}`, ...args], { shownAs, ...options })).stdout;
+    return (
+      await run([kubectl, `--kubeconfig=${this.kubeconfig}`, ...args], { shownAs, env: SHORT_LIVED_GO, ...options })
+    ).stdout;
   }
 
   /** Runs a command of this machine in the lab's network, where the control plane is. */

@@ -7,7 +7,9 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import type { ClusterNode } from "../crds/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { startApi } from "../crds/testing/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { until } from "../kube/testing/until.ts";
 import { savedObjects } from "./saved-objects.ts";
 import { agoOf, labDrafts, lease, NAMESPACE } from "./testing/lab.ts";
 
@@ -27,9 +29,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "quorate-plugin-"));
-    controlPlane = await startControlPlane();
-    await controlPlane.kubectl(["apply", "--server-side", "-f", join(repository, "crds")]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
+    controlPlane = await startApi();
     await controlPlane.kubectl(["create", "namespace", NAMESPACE]);
     await controlPlane.kubectl(["create", "namespace", "empty"]);
     const ago = agoOf(Date.now());
@@ -71,14 +71,6 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
   async function field(object: string, path: string): Promise<string> {
     const args = ["get", object, "-n", NAMESPACE, "-o", `jsonpath={${path}}`];
     return (await controlPlane.kubectl(args)).stdout;
-  }
-
-  async function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const deadline = Date.now() + 30_000;
-    while (!(await holds())) {
-      if (Date.now() > deadline) assert.fail(`${what} did not happen within 30 s`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
   }
 
   it("is found by kubectl as a plugin", async () => {
@@ -187,7 +179,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     const kubeconfig = await controlPlane.kubeconfigFor({ name: "reader" });
     // The API server learns of a new role a moment after it was written.
     let said: Ended | undefined;
-    await eventually("the role", async () => {
+    await until("the role", async () => {
       said = await run(["status", "-n", NAMESPACE, "--kubeconfig", kubeconfig]);
       return said.exitCode === 0;
     });
@@ -257,7 +249,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.equal(late.exitCode, 1);
     assert.match(late.stderr, /Cluster "lab" is not disarmed yet \(Armed: /);
     const waiting = run(["disarm", "ignore", "--wait", "-n", NAMESPACE]);
-    await eventually("the wish", async () => (await field("cluster/lab", ".spec.ha.disarm")) === "Ignore");
+    await until("the wish", async () => (await field("cluster/lab", ".spec.ha.disarm")) === "Ignore");
     await putArmed("False", "Disarmed");
     assert.match((await waiting).stdout, /\nlab: Disarmed$/);
     assert.match(await ok("arm"), /^lab: arms again$/);
@@ -319,7 +311,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
 
   async function onlyMigration(): Promise<string> {
     let name = "";
-    await eventually("the Migration", async () => {
+    await until("the Migration", async () => {
       name = (await controlPlane.kubectl(["get", "migration", "-n", NAMESPACE, "-o", "name"])).stdout.trim();
       return name !== "";
     });
@@ -346,7 +338,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     );
     const going = run(["replication", "run", "web1.n2", "--follow", "-n", NAMESPACE]);
     let runNow = "";
-    await eventually("runNow", async () => {
+    await until("runNow", async () => {
       runNow = await field("replicationjob/web1.n2", ".spec.runNow");
       return runNow !== "";
     });

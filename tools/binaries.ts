@@ -14,6 +14,9 @@ export type Progress = (line: string) => void;
 /** A build of everything takes nine minutes on two cores; one program alone never this long. */
 const BUILD_TIMEOUT_MS = 30 * 60_000;
 
+/** The environment that saves a third of the CPU time of a run of kubectl or helm. */
+export const SHORT_LIVED_GO = { GOGC: "400", GOMAXPROCS: "1" } as const;
+
 /** Filled by `preferCondaForge`. */
 const fromCondaForge = new Map<ToolName, string>();
 

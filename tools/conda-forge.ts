@@ -1,7 +1,6 @@
 /** Programs from conda-forge, which spare the first demo most of its builds. Tests never use them: their Kubernetes is older than the pinned one. */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { execa } from "execa";
 import { cacheFolder } from "./cache.ts";
 import { CNI_PLUGINS, type ToolName } from "./catalogue.ts";
 import { withLock } from "./lock.ts";
@@ -57,6 +56,8 @@ export async function fetchBundle(
     const pins = packages.map((each) => `${each}==${version}`);
     try {
       rmSync(prefix, { recursive: true, force: true });
+      // Nearly every test loads this file, and execa has a hundred modules.
+      const { execa } = await import("execa");
       // The programs need only the C library of the system.
       await execa(client, ["create", "--yes", "--quiet", "--no-deps", "--prefix", prefix, ...channel, ...pins], {
         stdin: "ignore",

@@ -1,4 +1,11 @@
-export { ensureBinaries, kubernetesMinor, type Progress, preferCondaForge, whyNotAvailable } from "./binaries.ts";
+export {
+  ensureBinaries,
+  kubernetesMinor,
+  type Progress,
+  preferCondaForge,
+  SHORT_LIVED_GO,
+  whyNotAvailable,
+} from "./binaries.ts";
 export { cacheFolder } from "./cache.ts";
 export { CNI_PLUGINS, isToolName, TOOL_NAMES, type ToolName } from "./catalogue.ts";
 export { withLock } from "./lock.ts";

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { createPrivateKey, webcrypto, X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
+import { startApi } from "../../crds/testing/index.ts";
 import "reflect-metadata";
 import * as x509 from "@peculiar/x509";
 import { agentClient } from "../../charts/quorate/testing.ts";
 import { CERTIFICATE_SIGNING_REQUESTS, CONFIG_MAPS, KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { processLog } from "../../lib/log.ts";
@@ -43,7 +44,7 @@ describe("the identity of an agent", { skip }, () => {
   const requests = async () => (await client.list(CERTIFICATE_SIGNING_REQUESTS)).items;
 
   before(async () => {
-    controlPlane = await startControlPlane();
+    controlPlane = await startApi();
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     agent = await agentClient(controlPlane, "lab", "n1");
     await controlPlane.kubectl(["create", "namespace", "lab"]);

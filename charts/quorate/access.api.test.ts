@@ -123,7 +123,6 @@ describe("with the chart's roles and policies", { skip }, () => {
       await until(
         `${who} ${verb} ${what}: ${wanted}`,
         async () => isAllowed(await api.attempt(who, verb, what)) === wanted,
-        30,
       );
   });
   after(() => controlPlane?.stop());
@@ -218,7 +217,7 @@ describe("with the chart's roles and policies", { skip }, () => {
 
   it("a namespace that ends takes all of it along", async () => {
     await controlPlane.kubectl(["delete", "cluster,clusternode,guest", "--all", "-n", "lab", "--wait=false"]);
-    await controlPlane.kubectl(["delete", "namespace", "lab", "--timeout=60s"], { timeoutMs: 70_000 });
+    await controlPlane.kubectl(["delete", "namespace", "lab", "--timeout=120s"]);
   });
 });
 

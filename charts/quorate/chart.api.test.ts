@@ -9,7 +9,7 @@ import { dump, load, loadAll } from "js-yaml";
 import { serveHealth } from "../../kube/index.ts";
 import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
-import { ensureBinaries, whyNotAvailable } from "../../tools/index.ts";
+import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../tools/index.ts";
 
 const chart = import.meta.dirname;
 const skip = whyNoControlPlane() ?? whyNotAvailable(["helm"]) ?? false;
@@ -132,7 +132,7 @@ describe("the chart with helm", { skip }, () => {
     const homes = Object.fromEntries(
       ["HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME"].map((name) => [name, join(folder, name)]),
     );
-    const env = { ...process.env, ...homes, KUBECONFIG: controlPlane.kubeconfig };
+    const env = { ...SHORT_LIVED_GO, ...process.env, ...homes, KUBECONFIG: controlPlane.kubeconfig };
     const { stdout, stderr } = await promisify(execFile)(helmBinary, args, {
       env,
       timeout: 120_000,
@@ -191,7 +191,7 @@ describe("the chart with helm", { skip }, () => {
       "--for=condition=Established",
       "crd",
       "--selector=app.kubernetes.io/name=quorate",
-      "--timeout=30s",
+      "--timeout=120s",
     );
     await controlPlane.kubectl(["apply", "-f", "-"], { input: EXAMPLE });
     assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
@@ -231,7 +231,7 @@ describe("the chart with helm", { skip }, () => {
     await install("--set=crds.keep=false");
     assert.match(await kubectl("get", "clusters", "--namespace=default"), /lab/);
     await uninstall();
-    await kubectl("wait", "--for=delete", "crd", "--selector=app.kubernetes.io/name=quorate", "--timeout=30s");
+    await kubectl("wait", "--for=delete", "crd", "--selector=app.kubernetes.io/name=quorate", "--timeout=120s");
   });
 
   it("upgrades the kinds of an older release", async () => {

@@ -8,7 +8,6 @@ import {
   MEMBERSHIP_ANNOTATION,
   nodeLeaseName,
 } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { type KubeApi, LEASES, leaseHolder, renewLease } from "../../kube/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
@@ -55,7 +54,7 @@ describe("the proof of a fence, as ClusterNode.status shows it", { skip }, () =>
   const node = (made: CrmWorld) => made.get(CLUSTER_NODES, "n1");
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

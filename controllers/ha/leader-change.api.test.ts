@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
@@ -20,7 +19,7 @@ describe("what a leader knew of a guest, its successor knows", { skip }, () => {
   const web1 = async (made: CrmWorld) => (await made.get(HA_RESOURCES, "web1")).status;
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { GUESTS, HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { CrmWorlds } from "./testing/index.ts";
 
@@ -10,7 +9,7 @@ const skip = whyNoControlPlane() ?? false;
 describe("a lock that a fenced node left", { skip }, () => {
   let worlds: CrmWorlds;
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

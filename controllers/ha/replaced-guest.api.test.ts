@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
@@ -30,7 +29,7 @@ describe("a guest that failed over and is replaced by a file with its old node",
   const error = async (world: CrmWorld) => (await web1(world))?.conditions?.find(({ type }) => type === "Error");
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

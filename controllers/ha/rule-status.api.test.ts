@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { findCondition, HA_GROUPS, HA_RULES, MIGRATIONS } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
@@ -31,7 +30,7 @@ describe("what became of rules, groups and migrations", { skip }, () => {
     );
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
     world = await worlds.world({ namespace: "rules", nodes: ["n1", "n2", "n3"] });
     for (const name of ["web1", "web2", "db1"]) await world.guest(name, "n1");
     await world.pass(5);

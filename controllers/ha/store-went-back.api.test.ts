@@ -8,7 +8,6 @@ import {
   HA_RESOURCES,
   STORE_WENT_BACK_ANNOTATION,
 } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
@@ -35,7 +34,7 @@ describe("a store that went back in time", { skip }, () => {
   };
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
@@ -15,7 +14,7 @@ describe("kubectl describe haresource", { skip }, () => {
   const error = async () => (await web1())?.conditions?.find(({ type }) => type === "Error");
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
     world = await worlds.world({ namespace: "story", nodes: ["n1", "n2", "n3"] });
     await world.guest("web1", "n1", { maxRelocations: 0 });
     await world.until("web1 runs", async () => (await web1())?.result?.outcome === "Ok");

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { CLUSTERS, GUESTS, HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
 
@@ -22,7 +21,7 @@ describe("a command and its answer", { skip }, () => {
   };
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
   });
   after(async () => {
     await worlds?.stop();

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { GUESTS, HA_RESOURCES } from "../../crds/index.ts";
-import { sharedApi } from "../../crds/testing/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { eventually } from "../membership/testing/index.ts";
 import { type CrmWorld, CrmWorlds } from "./testing/index.ts";
@@ -34,7 +33,7 @@ describe("two Guests with one vmid", { skip }, () => {
     );
 
   before(async () => {
-    worlds = await CrmWorlds.start(sharedApi);
+    worlds = await CrmWorlds.start();
     world = await worlds.world({ namespace: "twins", nodes: ["n1", "n2", "n3"] });
   });
   after(() => worlds?.stop());

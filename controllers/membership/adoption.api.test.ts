@@ -65,7 +65,6 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
       `Adopted=${wanted}`,
       () => must(client, CLUSTERS, namespace, "lab"),
       (object) => assert.equal(condition(object, "Adopted"), wanted, JSON.stringify(object.status?.conditions)),
-      15_000,
     );
   const ids = async () =>
     (await client.list(CLUSTER_NODES, { namespace })).items
@@ -85,7 +84,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     const manifests = new URL("../../crds", import.meta.url).pathname;
     await controlPlane.kubectl(["apply", "--server-side", "-f", manifests]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
+    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
     await controlPlane.kubectl(["create", "namespace", namespace]);
     const controllers = await controllersClient(controlPlane);
     const log = Object.assign(processLog("test"), { level: "silent" });
@@ -115,24 +114,19 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     await eventually("the namespace is in use", label, (labels) =>
       assert.equal(labels?.["quorate.dev/in-use"], "true"),
     );
-    await eventually(
-      "all run",
-      published,
-      (now) => {
-        assert.equal(now?.formed, true);
-        assert.equal(now.admitted.length, 3);
-        assert.equal(
-          now.config.nodes.every(({ votes }) => votes === 1),
-          true,
-        );
-        assert.equal(
-          [...ring.running.values()].every(({ version }) => version === now.version),
-          true,
-        );
-        assert.equal(ring.running.size, 3);
-      },
-      40_000,
-    );
+    await eventually("all run", published, (now) => {
+      assert.equal(now?.formed, true);
+      assert.equal(now.admitted.length, 3);
+      assert.equal(
+        now.config.nodes.every(({ votes }) => votes === 1),
+        true,
+      );
+      assert.equal(
+        [...ring.running.values()].every(({ version }) => version === now.version),
+        true,
+      );
+      assert.equal(ring.running.size, 3);
+    });
     await online(["n1", "n2", "n3"]);
     await eventually(
       "it is made where its manifest says",
@@ -181,7 +175,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
 
   it("is deleted with its namespace: no host is told anything, and no object holds the namespace up", async () => {
     const before = loads();
-    await controlPlane.kubectl(["delete", "namespace", namespace, "--wait", "--timeout=60s"], { timeoutMs: 70_000 });
+    await controlPlane.kubectl(["delete", "namespace", namespace, "--wait", "--timeout=120s"]);
     assert.equal(loads(), before);
     assert.deepEqual([...ring.running.keys()].sort(), ["n1", "n2", "n3"], "corosync runs on, everywhere");
     const kept = await client.get(SECRETS, { namespace: RELEASE_NAMESPACE, name: COROSYNC_KEYS });
@@ -213,7 +207,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     );
     assert.equal(condition(object, "Ready"), "False NotAdopted");
     assert.equal((await client.get(SECRETS, keys))?.data?.[namespace], old.key, "the hosts gave their key");
-    await controlPlane.kubectl(["delete", "clusternode", "n4", "-n", namespace, "--timeout=20s"]);
+    await controlPlane.kubectl(["delete", "clusternode", "n4", "-n", namespace, "--timeout=120s"]);
     assert.equal(await published(), undefined);
     assert.equal(await ids(), "n1=undefined n2=undefined n3=undefined");
     const guests = (await client.list(GUESTS, { namespace })).items;

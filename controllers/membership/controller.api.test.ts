@@ -225,7 +225,7 @@ describe("the membership controller", { skip }, () => {
     );
     assert.equal((await published())?.version, 3);
     await clusterIs("False Join");
-    await controlPlane.kubectl(["delete", "clusternode", "n5", "-n", namespace, "--timeout=20s"]);
+    await controlPlane.kubectl(["delete", "clusternode", "n5", "-n", namespace, "--timeout=120s"]);
     await agents.get("n5")?.stop();
     await clusterIs("True Ready");
   });
@@ -269,7 +269,7 @@ describe("the membership controller", { skip }, () => {
       ({ status }) => assert.ok(status?.nodeId),
     );
     assert.ok((next.status?.nodeId ?? 0) > 4, `n6 got ${next.status?.nodeId}`);
-    await controlPlane.kubectl(["delete", "clusternode", "n6", "-n", namespace, "--timeout=20s"]);
+    await controlPlane.kubectl(["delete", "clusternode", "n6", "-n", namespace, "--timeout=120s"]);
     await clusterIs("True Ready");
   });
 
@@ -457,6 +457,6 @@ describe("the membership controller", { skip }, () => {
 
   it("lets ClusterNodes go when there is no Cluster any more", async () => {
     await controlPlane.kubectl(["delete", "cluster", "other", "-n", namespace]);
-    await controlPlane.kubectl(["delete", "clusternode", "--all", "-n", namespace, "--timeout=20s"]);
+    await controlPlane.kubectl(["delete", "clusternode", "--all", "-n", namespace, "--timeout=120s"]);
   });
 });

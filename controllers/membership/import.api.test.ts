@@ -3,8 +3,9 @@ import { createHash } from "node:crypto";
 import { after, before, describe, it } from "node:test";
 import { controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES, CLUSTERS, COROSYNC_CONFIG, COROSYNC_KEYS } from "../../crds/index.ts";
+import { startApi } from "../../crds/testing/index.ts";
 import { CONFIG_MAPS, KubeClient, SECRETS } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { processLog } from "../../lib/log.ts";
 import { adopt, adoptHost } from "../../plugin/adopt.ts";
 import { proposeImport } from "../../plugin/import.ts";
@@ -43,15 +44,11 @@ describe("a corosync cluster that others made is imported", { skip }, () => {
       `Adopted=${wanted}`,
       () => must(client, CLUSTERS, namespace, "web"),
       (object) => assert.equal(condition(object, "Adopted"), wanted, JSON.stringify(object.status?.conditions)),
-      15_000,
     );
 
   before(async () => {
-    controlPlane = await startControlPlane();
+    controlPlane = await startApi();
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
-    const manifests = new URL("../../crds", import.meta.url).pathname;
-    await controlPlane.kubectl(["apply", "--server-side", "-f", manifests]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
     await controlPlane.kubectl(["create", "namespace", namespace]);
     const log = Object.assign(processLog("test"), { level: "silent" });
     const controllers = await controllersClient(controlPlane);

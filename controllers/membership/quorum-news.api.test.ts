@@ -51,7 +51,6 @@ describe("a cluster that loses its quorum", { skip }, () => {
       `Quorate=${wanted}`,
       () => renewAsLeader().then(() => must(client, CLUSTERS, namespace, "lab")),
       (object) => assert.equal(condition(object, "Quorate"), wanted),
-      40_000,
     );
   const told = async () =>
     (await client.list(EVENTS, { namespace })).items

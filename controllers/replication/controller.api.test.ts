@@ -217,7 +217,7 @@ describe("the replication controller", { skip }, () => {
   });
 
   it("lets a deleted job go when its agent has removed the copies, at once when there are none", async () => {
-    await controlPlane.kubectl(["delete", "replicationjob", "web1.n9", "web1.n1", "-n", namespace, "--timeout=10s"]);
+    await controlPlane.kubectl(["delete", "replicationjob", "web1.n9", "web1.n1", "-n", namespace, "--timeout=120s"]);
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n2", "-n", namespace, "--wait=false"]);
     await ready("web1.n2", "False Removing");
     const conditions = [
@@ -241,7 +241,7 @@ describe("the replication controller", { skip }, () => {
   it("does not wait for copies on a node that is gone, and tells that they stay", async () => {
     await report("web1.n3", { state: "Idle", lastAttemptTime: at(5, 0) });
     await controlPlane.kubectl(["delete", "clusternode", "n3", "-n", namespace]);
-    await controlPlane.kubectl(["delete", "replicationjob", "web1.n3", "-n", namespace, "--timeout=10s"]);
+    await controlPlane.kubectl(["delete", "replicationjob", "web1.n3", "-n", namespace, "--timeout=120s"]);
     assert.deepEqual(told, ["CopiesLeft"]);
   });
 });

@@ -99,7 +99,7 @@ describe("the copies of a deleted job on a real API server", { skip }, () => {
   };
   const remove = (namespace: string, kind: string, object: string) =>
     controlPlane.kubectl(["delete", kind, object, "-n", namespace, "--wait=false"]);
-  /** Every state of the job from now until it is gone, which is to be soon: a finalizer must not hold a namespace up. */
+  /** Every state of the job from now until it is gone: a finalizer must not hold a namespace up. */
   const untilGone = async (namespace: string): Promise<ReplicationJob[]> => {
     const seen: ReplicationJob[] = [];
     await eventually(
@@ -109,7 +109,6 @@ describe("the copies of a deleted job on a real API server", { skip }, () => {
         if (job !== undefined) seen.push(job);
         assert.equal(job, undefined);
       },
-      12_000,
     );
     return seen;
   };

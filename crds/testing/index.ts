@@ -2,27 +2,17 @@
  * For the tests of this folder: a real API server that serves the API, and manifests applied to it with kubectl.
  */
 import { join } from "node:path";
-import { type ControlPlane, openControlPlane, startControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { API_VERSION } from "../index.ts";
 import type { Manifest, Row } from "../testdata/table.ts";
 
 /** An API server that serves all kinds. The caller stops it. */
-export async function startApi(): Promise<ControlPlane> {
-  const controlPlane = await startControlPlane();
-  await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "..")]);
-  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
-  return controlPlane;
-}
-
-/**
- * As `startApi`, but in `make test` it is one server for all files that ask, and `stop()` leaves it running. The caller must keep to namespaces
- * whose names no other file uses.
- */
-export async function sharedApi(): Promise<ControlPlane> {
-  const name = process.env.QUORATE_SHARED_API;
-  const shared = name === undefined ? undefined : openControlPlane(name);
-  return shared === undefined ? startApi() : Object.assign(shared, { stop: async () => undefined });
+export function startApi(): Promise<ControlPlane> {
+  return borrowControlPlane("kinds", async (controlPlane) => {
+    await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "..")]);
+    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+  });
 }
 
 /** What `kubectl` says when it fails; undefined when it succeeds. */

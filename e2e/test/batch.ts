@@ -11,8 +11,6 @@ export interface Batch {
   readonly files: readonly string[];
   readonly concurrency: number;
   readonly env?: Readonly<Record<string, string>>;
-  /** Path of a module with `globalSetup` and `globalTeardown`. */
-  readonly setup?: string;
   /** Its output is shown when it has ended. */
   readonly isQuiet?: boolean;
   /** Others come first on the processors. */
@@ -61,7 +59,6 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
       "--test-reporter-destination=stdout",
       `--test-reporter=${join(import.meta.dirname, "counts-reporter.ts")}`,
       `--test-reporter-destination=${out}`,
-      ...(batch.setup === undefined ? [] : [`--test-global-setup=${batch.setup}`]),
       ...files,
     ],
     {

@@ -5,18 +5,18 @@
  *        node e2e/test/run.ts --long [TOPIC ...]                     topics of `make test-long` (default: all)
  *        node e2e/test/run.ts --topics                               lists the topics
  */
-import { join } from "node:path";
+import { openPool } from "../../kube/testing/control-plane/index.ts";
 import { ensureHostPackages } from "../../lab/index.ts";
 import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
 import { TEST_FILES } from "./files.ts";
 import { isInMakeTest, TIERS, type Tier, tierOf } from "./tiers.ts";
 import { filesOf, TOPICS, topicsNamed } from "./topics.ts";
 
-const CONCURRENCY: Readonly<Record<Tier, number>> = { unit: 2, api: 2, model: 1, host: 2, lab: 1 };
+const CONCURRENCY: Readonly<Record<Tier, number>> = { unit: 2, api: 3, model: 1, host: 2, lab: 1 };
 /** These mostly wait for real processes. The lab has real watchdogs, so nothing of equal priority runs beside it. */
 const WAITING: readonly (readonly Tier[])[] = [["lab"], ["host", "api"]];
 /** These only compute, and take what the others leave of the processors. */
-const COMPUTING: readonly (readonly Tier[])[] = [["unit"], ["model"]];
+const COMPUTING: readonly (readonly Tier[])[] = [["unit", "model"]];
 
 /** Lanes run side by side. The stages of a lane run one after the other, and the batches of a stage side by side. */
 type Lane = readonly (readonly Batch[])[];
@@ -32,7 +32,6 @@ function lanesOfTiers(asked: readonly string[]): Lane[] {
         name: tier,
         files: files.filter((file) => tierOf(file) === tier),
         concurrency: CONCURRENCY[tier],
-        ...(tier === "api" && { setup: join(import.meta.dirname, "shared-api.ts") }),
         isBackground,
         isQuiet: isBackground || index > 0,
       })),
@@ -82,7 +81,8 @@ const lanes = words[0] === "--long" ? [laneOfTopics(words.slice(1))] : lanesOfTi
 const tiersToRun = lanes.flat(2).flatMap(({ files }) => files.map(tierOf));
 if (tiersToRun.some((tier) => tier !== "unit" && tier !== "api")) await ensureHostPackages();
 
-const ended = (await Promise.all(lanes.map(runLane))).flat();
+const closePool = openPool();
+const ended = (await Promise.all(lanes.map(runLane)).finally(closePool)).flat();
 const rows = ended.flatMap((result) => result.rows);
 console.log(`\n${ended.flatMap(({ summary }) => summary).join("\n")}`);
 for (const { outcome, name, reason } of rows.filter((row) => row.outcome !== "passed"))

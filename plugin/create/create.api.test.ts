@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { API_VERSION, GUESTS } from "../../crds/index.ts";
+import { startApi } from "../../crds/testing/index.ts";
 import { KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { check } from "./checks.ts";
 import { createAll, surroundingsOf, validate } from "./create.ts";
@@ -39,10 +40,8 @@ describe("kubectl quorate create guest", { skip: whyNoControlPlane() ?? false },
     });
 
   before(async () => {
-    controlPlane = await startControlPlane();
+    controlPlane = await startApi();
     client = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
-    await controlPlane.kubectl(["apply", "--server-side", "-f", join(repository, "crds")]);
-    await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
     await kubectl([
       "apply",
       ...["00-namespace", "cluster", "nodes"].map((file) => `-f=${repository}/examples/${file}.yaml`),

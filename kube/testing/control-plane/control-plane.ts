@@ -1,8 +1,9 @@
+import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
-import { execa } from "execa";
+import { promisify } from "node:util";
 import { systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { ensureBinaries, processLives } from "../../../tools/index.ts";
@@ -69,6 +70,10 @@ export class LocalControlPlane implements ControlPlane {
     return this.#record.audit ? layout(this.folder).auditLog : undefined;
   }
 
+  get etcdUrl(): string {
+    return `http://127.0.0.1:${this.#record.network.etcdPort}`;
+  }
+
   /** PEM of the authority that signed everything here; kubelets need it. */
   get authority(): string {
     return readFileSync(layout(this.folder).certificate("ca"), "utf8");
@@ -122,10 +127,10 @@ export class LocalControlPlane implements ControlPlane {
     const [program = "", ...args] = [
       ...network.commandPrefix,
       etcdctl,
-      `--endpoints=http://127.0.0.1:${network.etcdPort}`,
+      `--endpoints=${this.etcdUrl}`,
       ...["snapshot", "save", file],
     ];
-    await execa(program, args, { timeout: STORE_TIMEOUT_MS });
+    await promisify(execFile)(program, args, { timeout: STORE_TIMEOUT_MS });
   }
 
   /** Restores such a file, as after the loss of etcd. All servers of this control plane are stopped and started again. */
@@ -138,7 +143,9 @@ export class LocalControlPlane implements ControlPlane {
     }
     writeRecord({ ...(readRecord(this.name) ?? this.#record), servers: {} });
     rmSync(etcdData, { recursive: true, force: true });
-    await execa(etcdutl, ["snapshot", "restore", file, `--data-dir=${etcdData}`], { timeout: STORE_TIMEOUT_MS });
+    await promisify(execFile)(etcdutl, ["snapshot", "restore", file, `--data-dir=${etcdData}`], {
+      timeout: STORE_TIMEOUT_MS,
+    });
     await this.startAll();
   }
 

@@ -1,5 +1,6 @@
 import { execFile } from "node:child_process";
 import { QuorateError } from "../../../lib/errors.ts";
+import { SHORT_LIVED_GO } from "../../../tools/index.ts";
 
 export interface KubectlTarget {
   kubectl: string;
@@ -12,7 +13,7 @@ export interface KubectlTarget {
 export interface KubectlOptions {
   /** Standard input, for `apply -f -`. */
   input?: string;
-  /** Default 30 s. */
+  /** Default 150 s. */
   timeoutMs?: number;
   /** Another user's kubeconfig, see `kubeconfigFor`. */
   kubeconfig?: string;
@@ -30,8 +31,13 @@ export function runKubectl(
   options: KubectlOptions = {},
 ): Promise<KubectlResult> {
   const [program = "", ...before] = [...target.commandPrefix, target.kubectl];
-  const timeout = options.timeoutMs ?? 30_000;
-  const env = { ...process.env, KUBECONFIG: options.kubeconfig ?? target.kubeconfig, KUBECACHEDIR: target.cacheFolder };
+  const timeout = options.timeoutMs ?? 150_000;
+  const env = {
+    ...SHORT_LIVED_GO,
+    ...process.env,
+    KUBECONFIG: options.kubeconfig ?? target.kubeconfig,
+    KUBECACHEDIR: target.cacheFolder,
+  };
   return new Promise((resolve, reject) => {
     const child = execFile(
       program,
