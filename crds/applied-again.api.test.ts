@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { load } from "js-yaml";
-import { applyAccess } from "../charts/quorate/testing.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { startApiWithAccess } from "../charts/quorate/testing.ts";
+import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { complaint } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
@@ -27,8 +27,7 @@ describe("manifests that are applied again", { skip }, () => {
   };
 
   before(async () => {
-    controlPlane = await startControlPlane();
-    await applyAccess(controlPlane);
+    controlPlane = await startApiWithAccess();
     await controlPlane.kubectl(["apply", "-f", examples]);
   });
   after(() => controlPlane?.stop());

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { agentClient, applyAccess, controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
+import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { cloudInitController } from "../../controllers/cloud-init/index.ts";
 import { type RunningController, runController } from "../../controllers/runtime/index.ts";
 import { CLUSTER_NODES, CLUSTERS, GUESTS, type Guest, type GuestCloudInit } from "../../crds/index.ts";
@@ -13,7 +13,7 @@ import {
   type ResourceType,
   SECRETS,
 } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { processLog } from "../../lib/log.ts";
@@ -82,8 +82,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
   const parsed = (file: Buffer) => JSON.parse(String(file).replace(/^#cloud-config\n/, ""));
 
   before(async () => {
-    controlPlane = await startControlPlane();
-    await applyAccess(controlPlane);
+    controlPlane = await startApiWithAccess();
     await controlPlane.kubectl(["create", "namespace", namespace]);
     admin = await KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     await put(CLUSTERS, "lab", { spec: { links: [{ network: "10.6.0.0/24" }] } });

@@ -6,12 +6,12 @@ import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { agentClient, applyAccess, controllersClient } from "../../charts/quorate/testing.ts";
+import { agentClient, controllersClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { imagesController } from "../../controllers/images/index.ts";
 import { type RunningController, runController } from "../../controllers/runtime/index.ts";
 import { CLUSTER_NODES, findCondition, GUEST_IMAGES, type Guest, type GuestImage } from "../../crds/index.ts";
 import { KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { processLog } from "../../lib/log.ts";
@@ -62,8 +62,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
 
   before(async () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
-    controlPlane = await startControlPlane();
-    await applyAccess(controlPlane);
+    controlPlane = await startApiWithAccess();
     await controlPlane.kubectl(["create", "namespace", namespace]);
     admin = await KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     const start = async (node: string) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
-import { agentClient, applyAccess, controllersClient } from "../../charts/quorate/testing.ts";
+import { agentClient, controllersClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import {
   API_VERSION,
   CLUSTER_NODES,
@@ -13,7 +13,7 @@ import {
   type RecoveryPointSpec,
 } from "../../crds/index.ts";
 import { KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { StorageDriver } from "../storage/index.ts";
@@ -58,9 +58,8 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   }
 
   before(async () => {
-    [controlPlane, machine] = await Promise.all([startControlPlane(), startBtrfsHost("tank")]);
+    [controlPlane, machine] = await Promise.all([startApiWithAccess(), startBtrfsHost("tank")]);
     await sh("mount -t tmpfs tmpfs /var/lib");
-    await applyAccess(controlPlane);
     admin = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     const volumes = [{ name: "root", storageName: "tank", size: "1Mi" }];
     const storages = [{ name: "tank", type: "Btrfs", path: "/srv/tank" }];

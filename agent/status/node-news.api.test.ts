@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
-import { agentClient, applyAccess } from "../../charts/quorate/testing.ts";
+import { agentClient, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES, type ClusterNode } from "../../crds/index.ts";
 import { createNamespaces } from "../../crds/testing/index.ts";
 import { EVENTS, EventRecorder, KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import type { CorosyncSight } from "../corosync/corosync-sight.ts";
 import { LeaseFile, Lrm, NodeLease, WorkTable } from "../ha/index.ts";
@@ -31,8 +31,7 @@ describe("what a node tells of itself", { skip }, () => {
   const host = new FakeHost();
 
   before(async () => {
-    controlPlane = await startControlPlane();
-    await applyAccess(controlPlane);
+    controlPlane = await startApiWithAccess();
     await createNamespaces(controlPlane, [namespace]);
     admin = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
     await admin.create(CLUSTER_NODES, { metadata: key, spec: {} as ClusterNode["spec"] });

@@ -2,11 +2,12 @@
  * For tests against a real API server: clients that may do what the chart's roles say and nothing else, so that a right that
  * is used and not given is found before there is a cluster.
  */
-import { execa } from "execa";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { loadAll } from "js-yaml";
 import { KubeClient } from "../../kube/index.ts";
-import type { ControlPlane } from "../../kube/testing/control-plane/index.ts";
-import { ensureBinaries } from "../../tools/index.ts";
+import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { ensureBinaries, SHORT_LIVED_GO } from "../../tools/index.ts";
 
 /** Where the chart is installed for them. */
 export const RELEASE_NAMESPACE = "quorate-system";
@@ -36,20 +37,35 @@ function applyRoles(controlPlane: ControlPlane): Promise<void> {
 /** Everything in the chart that controls access: kinds, roles, accounts and admission policies. */
 export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await applyFromChart(controlPlane, ["CustomResourceDefinition"]);
-  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
+  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
   const policies = ["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];
   await applyFromChart(controlPlane, [...ROLES, ...policies, "ServiceAccount"]);
 }
 
+/** An API server after `applyAccess`. The caller stops it. */
+export async function startApiWithAccess(): Promise<ControlPlane> {
+  const controlPlane = await borrowControlPlane("access", applyAccess);
+  applied.set(controlPlane, Promise.resolve());
+  return controlPlane;
+}
+
 const ROLES = ["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"];
 
-async function applyFromChart(controlPlane: ControlPlane, kinds = ROLES): Promise<void> {
+/** @param withDefinitions they are most of the work */
+async function render(withDefinitions: boolean): Promise<{ kind?: string }[]> {
   const { helm } = await ensureBinaries(["helm"]);
   const settings = ["--namespace", RELEASE_NAMESPACE, "--set=image.repository=registry.example/quorate"];
-  const { stdout } = await execa(helm, ["template", "quorate", import.meta.dirname, ...settings]);
-  const items = (loadAll(stdout) as ({ kind?: string } | null)[]).filter((manifest) =>
-    kinds.includes(manifest?.kind ?? ""),
-  );
+  settings.push(`--set=crds.install=${withDefinitions}`);
+  const { stdout } = await promisify(execFile)(helm, ["template", "quorate", import.meta.dirname, ...settings], {
+    env: { ...SHORT_LIVED_GO, ...process.env },
+    maxBuffer: 64 << 20,
+  });
+  return loadAll(stdout).map((manifest) => manifest ?? {});
+}
+
+async function applyFromChart(controlPlane: ControlPlane, kinds = ROLES): Promise<void> {
+  const rendered = await render(kinds.includes("CustomResourceDefinition"));
+  const items = rendered.filter(({ kind = "" }) => kinds.includes(kind));
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: RELEASE_NAMESPACE } };
   await controlPlane.kubectl(["apply", "--server-side", "-f", "-"], {
     input: JSON.stringify({ apiVersion: "v1", kind: "List", items: [namespace, ...items] }),

@@ -9,10 +9,10 @@ import { ConsoleSessions } from "../../agent/console/sessions.ts";
 import { runtimeFolder } from "../../agent/guests/names.ts";
 import { machineConsole } from "../../agent/guests/qemu/console.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
-import { agentClient, applyAccess, controllersClient, RELEASE_NAMESPACE } from "../../charts/quorate/testing.ts";
+import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { CLUSTER_NODES, CONSOLE_SESSIONS, GUEST_IMAGES, GUESTS, type Guest } from "../../crds/index.ts";
 import { EVENTS, KubeClient } from "../../kube/index.ts";
-import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { systemClock as clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -92,9 +92,8 @@ describe("consoles through the API server", { skip }, () => {
   }
 
   before(async () => {
-    controlPlane = await startControlPlane();
+    controlPlane = await startApiWithAccess();
     admin = KubeClient.fromKubeconfig(controlPlane.kubeconfig);
-    await applyAccess(controlPlane);
     await controlPlane.kubectl(["apply", "-f", "-"], { input: OBJECTS });
     guest = (await admin.get(GUESTS, { namespace, name: "web1" })) as Guest;
     await setStatus({ nodeName: "n1", state: "Running" });

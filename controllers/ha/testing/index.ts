@@ -128,9 +128,8 @@ export class CrmWorlds {
     this.#server = server;
   }
 
-  /** @param openApi `sharedApi` saves the start of a server */
-  static async start(openApi: () => Promise<ControlPlane> = startApi): Promise<CrmWorlds> {
-    const controlPlane = await openApi();
+  static async start(): Promise<CrmWorlds> {
+    const controlPlane = await startApi();
     return new CrmWorlds(controlPlane, await realServer(controlPlane));
   }
 

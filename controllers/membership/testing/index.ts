@@ -21,7 +21,7 @@ import {
   type SoughtOnHost,
 } from "../../../crds/index.ts";
 import { CONFIG_MAPS, createLease, type KubeApi, LEASES, renewLease } from "../../../kube/index.ts";
-import { type ControlPlane, startControlPlane } from "../../../kube/testing/control-plane/index.ts";
+import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify } from "../../../lib/errors.ts";
 import { type ControllerParts, type RunningController, runController } from "../../runtime/index.ts";
@@ -39,14 +39,7 @@ export function startMembership(
   return runController(membershipController(parts), parts);
 }
 
-/** An API server that serves all kinds. The caller stops it. */
-export async function startApi(): Promise<ControlPlane> {
-  const controlPlane = await startControlPlane();
-  const manifests = new URL("../../../crds", import.meta.url).pathname;
-  await controlPlane.kubectl(["apply", "--server-side", "-f", manifests]);
-  await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"]);
-  return controlPlane;
-}
+export { startApi } from "../../../crds/testing/index.ts";
 
 /** Applies objects as a user does. */
 export async function applyAll(controlPlane: ControlPlane, namespace: string, objects: object[]): Promise<void> {
