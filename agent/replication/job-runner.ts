@@ -3,7 +3,6 @@ import {
   agentManager,
   bytesOf,
   CLOCK_AHEAD,
-  type Cluster,
   findCondition,
   type Guest,
   nodeOfDisk,
@@ -11,18 +10,12 @@ import {
   type ReplicationJob,
 } from "../../crds/index.ts";
 import { applyStatus, counter, executeApply, gauge, identityOf, type KubeClient } from "../../kube/index.ts";
-import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import type { Logger } from "../../lib/log.ts";
-import { type GuestVolume, jobVmid, type StorageDriver } from "../storage/index.ts";
-import type { Claims } from "./claims.ts";
 import {
-  condition,
   correction,
   failed,
   nodesOf,
   type Owned,
-  ownedBefore,
   rfc3339,
   running,
   succeeded,
@@ -32,26 +25,14 @@ import {
 } from "./job-status.ts";
 import { Pace } from "./pace.ts";
 import type { Retention } from "./planner.ts";
-import { COPIES_REMOVED, COPIES_UNWANTED, removeCopies } from "./removal.ts";
+import { type RemovalOptions, Removals } from "./removal.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult } from "./request.ts";
 import { replicate } from "./run.ts";
 import { RunDisplay } from "./run-display.ts";
 import type { ReplicationTarget } from "./target.ts";
 
-export interface JobRunnerOptions {
-  readonly node: string;
-  readonly namespace: string;
+export interface JobRunnerOptions extends RemovalOptions {
   readonly client: KubeClient;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly jobs: () => readonly ReplicationJob[];
-  readonly guest: (name: string) => Guest | undefined;
-  readonly cluster: () => Cluster | undefined;
-  /** The names of the cluster's nodes. */
-  readonly nodes: () => readonly string[];
-  /** The volumes of a guest that are to be replicated: on storages that are not shared. */
-  readonly volumes: (guest: Guest) => readonly GuestVolume[];
-  readonly storage: (name: string) => StorageDriver | undefined;
   /** Everything a run needs for this target. @throws QuorateError when the target can't be asked now. */
   readonly parts: (
     target: string,
@@ -61,9 +42,6 @@ export interface JobRunnerOptions {
       readonly target: ReplicationTarget;
     }
   >;
-  readonly claims: Claims;
-  /** Whether the guest is on its way to another node, or has arrived there. */
-  readonly isLeaving: (guest: string) => boolean;
 }
 
 const runs = counter("quorate_replication_runs_total", "Runs of the jobs that send from this node.", [
@@ -95,7 +73,6 @@ const FREEZES_FROM_SECONDS = 60;
 const CLAIM_AGAIN_MS = 100;
 /** A run that ends passes its place on for so long after a tick. Without ticks, the host may have lost its quorum. */
 const TICK_HOLDS_MS = 2_000;
-const REMOVE_AGAIN_MS = 30_000;
 /** If the outcome of a run could not be written, the job runs again after this. */
 const UNWRITTEN_MS = 300_000;
 
@@ -103,19 +80,19 @@ const UNWRITTEN_MS = 300_000;
 export class JobRunner {
   readonly #options: JobRunnerOptions;
   readonly #running = new Map<string, { readonly done: Promise<void>; readonly abort: AbortController }>();
-  /** When to try again to remove the copies of a deleted job, on the clock's elapsedMs. */
-  readonly #removeAt = new Map<string, number>();
   /** Runs that the caches may not show yet, by the uid of the job. `until`: on the clock's elapsedMs. */
   readonly #ended = new Map<string | undefined, { readonly startTime: string; readonly until: number }>();
   /** The `nextSyncTime` at which each job last began here. */
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #pace: Pace;
+  readonly #removals: Removals;
   /** The last tick, if jobs had to wait. `at`: on the clock's elapsedMs. */
   #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
 
   constructor(options: JobRunnerOptions) {
     this.#options = options;
     this.#pace = new Pace(options.clock);
+    this.#removals = new Removals(options, (job, status) => this.#write(job, status));
   }
 
   /** Starts what is due. Called about once a second, and only while this host is quorate. */
@@ -125,8 +102,9 @@ export class JobRunner {
     for (const job of this.#options.jobs()) {
       const under = this.#running.get(job.metadata.name);
       if (job.metadata.deletionTimestamp !== undefined) {
-        if (under === undefined) this.#remove(job);
-        else under.abort.abort();
+        under?.abort.abort();
+        const removal = under === undefined && this.#isAlone(job) ? this.#removals.due(job) : undefined;
+        if (removal !== undefined) this.#begin(job, removal);
         continue;
       }
       if (under !== undefined) continue;
@@ -186,67 +164,6 @@ export class JobRunner {
     const how = { isLast, skipsUnchanged, onRecorded };
     const run = (stop: AbortSignal) => this.#run(job, guest, AbortSignal.any([signal, stop]), how).finally(release);
     this.#begin(job, run, () => this.#passOn());
-  }
-
-  /**
-   * Removes the copies of a deleted job, when the controllers allow it and the job does not keep them. Only the node on which the guest lives
-   * and last ran does this, because only it can compare them with the guest's disks. Other nodes do not answer, and the copies stay.
-   */
-  #remove(job: ReplicationJob): void {
-    const { clock, node, jobs, cluster } = this.#options;
-    for (const name of this.#removeAt.keys())
-      if (!jobs().some(({ metadata }) => metadata.name === name)) this.#removeAt.delete(name);
-    const { status, spec, metadata } = job;
-    if (status?.sourceNodeName !== node || status.jobId === undefined || spec.removalPolicy === "Keep") return;
-    if (status.lastAttemptTime === undefined || !this.#isAlone(job)) return;
-    if (!status.conditions?.some((one) => one.type === COPIES_UNWANTED && one.status === "True")) return;
-    const answer = status.conditions?.find(({ type }) => type === COPIES_REMOVED);
-    if (answer?.status === "True" || clock.elapsedMs() < (this.#removeAt.get(metadata.name) ?? 0)) return;
-    const guest = this.#options.guest(spec.guestName);
-    if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return;
-    if (jobVmid(status.jobId) !== guest.status?.vmid) return;
-    // The permission may be older than the deletion of the Guest or the Cluster.
-    const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
-    if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return;
-    this.#begin(job, () => this.#removeCopies(job, guest, answer === undefined));
-  }
-
-  async #removeCopies(job: ReplicationJob, guest: Guest, unanswered: boolean): Promise<void> {
-    const { clock, log, namespace, node, volumes, storage, parts, nodes, claims, isLeaving } = this.#options;
-    const { name } = job.metadata;
-    const answer = (holds: boolean, reason: string, message: string) => {
-      const before = ownedBefore(job);
-      const found = condition(job, COPIES_REMOVED, holds, reason, message, rfc3339(clock.wallMs()));
-      return this.#write(job, { ...before, conditions: [...(before.conditions ?? []), found] });
-    };
-    if (unanswered) await answer(false, "Removing", "the copies are being removed");
-    // A move ends its claim before the guest is bound to the target. The copy there is the disk with which it will start.
-    if (isLeaving(job.spec.guestName)) return;
-    const release = claims.exclusive(job.spec.guestName);
-    if (release === undefined) return;
-    try {
-      const left = await removeCopies({
-        job: job.status?.jobId ?? "",
-        source: node,
-        targets: [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])],
-        mayHave: nodesOf(
-          this.#options.jobs().filter((each) => each !== job && each.spec.guestName === job.spec.guestName),
-        ),
-        nodes: nodes(),
-        volumes: volumes(guest),
-        storage,
-        client: async (target) => (await parts(target, guest)).target,
-      });
-      log.info({ job: name, namespace, left }, "the copies of a deleted job are removed");
-      await answer(true, "Removed", left.length === 0 ? "the copies are gone" : `left alone: ${left.join("; ")}`);
-    } catch (error) {
-      const { reason, message } = classify(error);
-      log.warn({ job: name, namespace, reason }, `copies of a deleted job stay for now: ${message}`);
-      this.#removeAt.set(name, clock.elapsedMs() + REMOVE_AGAIN_MS);
-      await answer(false, reason, `${message}; it is tried again. To let them stay, set spec.removalPolicy to Keep`);
-    } finally {
-      release();
-    }
   }
 
   /** Ends the guest's runs to other nodes. Runs to the target go on, because they send the data that the move needs. */

@@ -1,13 +1,19 @@
+import { type Cluster, findCondition, type Guest, type ReplicationJob } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import {
   type GuestVolume,
   inspectVolumes,
   type JobId,
+  jobVmid,
   neededBy,
   type StorageDriver,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
+import type { Claims } from "./claims.ts";
+import { condition, nodesOf, type Owned, ownedBefore, rfc3339, targetOf } from "./job-status.ts";
 import { type ConflictReason, planVolume } from "./planner.ts";
 import type { ReplicationTarget } from "./target.ts";
 
@@ -16,6 +22,104 @@ export const COPIES_REMOVED = "CopiesRemoved";
 
 /** The controllers' permission to remove the copies. They give it only if the job was deleted without its namespace, Cluster or Guest. */
 export const COPIES_UNWANTED = "CopiesUnwanted";
+
+const REMOVE_AGAIN_MS = 30_000;
+
+export interface RemovalOptions {
+  readonly node: string;
+  readonly namespace: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly jobs: () => readonly ReplicationJob[];
+  readonly guest: (name: string) => Guest | undefined;
+  readonly cluster: () => Cluster | undefined;
+  /** The names of the cluster's nodes. */
+  readonly nodes: () => readonly string[];
+  /** The volumes of a guest that are to be replicated: on storages that are not shared. */
+  readonly volumes: (guest: Guest) => readonly GuestVolume[];
+  readonly storage: (name: string) => StorageDriver | undefined;
+  readonly parts: (target: string, guest: Guest) => Promise<{ readonly target: ReplicationTarget }>;
+  readonly claims: Claims;
+  /** Whether the guest is on its way to another node, or has arrived there. */
+  readonly isLeaving: (guest: string) => boolean;
+}
+
+type WriteStatus = (job: ReplicationJob, status: Owned) => Promise<void>;
+
+/**
+ * Removes the copies of deleted jobs, when the controllers allow it and the job does not keep them. Only the node on which the guest lives and
+ * last ran does this, because only it can compare them with the guest's disks. Other nodes do not answer, and the copies stay.
+ */
+export class Removals {
+  readonly #options: RemovalOptions;
+  readonly #write: WriteStatus;
+  /** When to try again, by the job's name, on the clock's elapsedMs. */
+  readonly #removeAt = new Map<string, number>();
+
+  constructor(options: RemovalOptions, write: WriteStatus) {
+    this.#options = options;
+    this.#write = write;
+  }
+
+  /** @param job is deleted, has no run under way, and has an id of its own @returns its removal, if that is to begin now */
+  due(job: ReplicationJob): (() => Promise<void>) | undefined {
+    const { clock, node, jobs, cluster } = this.#options;
+    for (const name of this.#removeAt.keys())
+      if (!jobs().some(({ metadata }) => metadata.name === name)) this.#removeAt.delete(name);
+    const { status, spec, metadata } = job;
+    if (status?.sourceNodeName !== node || status.jobId === undefined || spec.removalPolicy === "Keep")
+      return undefined;
+    if (status.lastAttemptTime === undefined || findCondition(job, COPIES_UNWANTED)?.status !== "True")
+      return undefined;
+    const answer = findCondition(job, COPIES_REMOVED);
+    if (answer?.status === "True" || clock.elapsedMs() < (this.#removeAt.get(metadata.name) ?? 0)) return undefined;
+    const guest = this.#options.guest(spec.guestName);
+    if (guest?.status?.nodeName !== node || guest.status?.lastNodeName !== node) return undefined;
+    if (jobVmid(status.jobId) !== guest.status?.vmid) return undefined;
+    // The permission may be older than the deletion of the Guest or the Cluster.
+    const isEnding = (object: Cluster | Guest | undefined) => object?.metadata.deletionTimestamp !== undefined;
+    if (isEnding(guest) || cluster() === undefined || isEnding(cluster())) return undefined;
+    return () => this.#remove(job, guest, answer === undefined);
+  }
+
+  async #remove(job: ReplicationJob, guest: Guest, unanswered: boolean): Promise<void> {
+    const { clock, log, namespace, node, volumes, storage, parts, nodes, claims, isLeaving } = this.#options;
+    const { name } = job.metadata;
+    const answer = (holds: boolean, reason: string, message: string) => {
+      const before = ownedBefore(job);
+      const found = condition(job, COPIES_REMOVED, holds, reason, message, rfc3339(clock.wallMs()));
+      return this.#write(job, { ...before, conditions: [...(before.conditions ?? []), found] });
+    };
+    if (unanswered) await answer(false, "Removing", "the copies are being removed");
+    // A move ends its claim before the guest is bound to the target. The copy there is the disk with which it will start.
+    if (isLeaving(job.spec.guestName)) return;
+    const release = claims.exclusive(job.spec.guestName);
+    if (release === undefined) return;
+    try {
+      const left = await removeCopies({
+        job: job.status?.jobId ?? "",
+        source: node,
+        targets: [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])],
+        mayHave: nodesOf(
+          this.#options.jobs().filter((each) => each !== job && each.spec.guestName === job.spec.guestName),
+        ),
+        nodes: nodes(),
+        volumes: volumes(guest),
+        storage,
+        client: async (target) => (await parts(target, guest)).target,
+      });
+      log.info({ job: name, namespace, left }, "the copies of a deleted job are removed");
+      await answer(true, "Removed", left.length === 0 ? "the copies are gone" : `left alone: ${left.join("; ")}`);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      log.warn({ job: name, namespace, reason }, `copies of a deleted job stay for now: ${message}`);
+      this.#removeAt.set(name, clock.elapsedMs() + REMOVE_AGAIN_MS);
+      await answer(false, reason, `${message}; it is tried again. To let them stay, set spec.removalPolicy to Keep`);
+    } finally {
+      release();
+    }
+  }
+}
 
 export interface RemovalParts {
   readonly job: JobId;
