@@ -1,9 +1,7 @@
 /** When a job runs apart from its schedule, and how often a job with an interval is heard of. */
-import type { Guest, ReplicationJob } from "../../crds/index.ts";
+import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 
-/** The status of a job with an interval is written this often, while its runs succeed. */
-const SHOWN_EVERY_MS = 60_000;
 /** Jobs are looked at once a second. Half of that keeps a late look from adding a whole one to each interval. */
 const EARLY_MS = 500;
 
@@ -33,7 +31,7 @@ export class Pace {
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
     if (spec.intervalSeconds === undefined) return false;
     // The controller plans earlier retries, but only for a failure that reached the API server.
-    const pauseMs = Math.max(spec.intervalSeconds * 1000, last?.hasFailed ? SHOWN_EVERY_MS : 0);
+    const pauseMs = Math.max(spec.intervalSeconds, last?.hasFailed ? SHOWN_EVERY_SECONDS : 0) * 1000;
     return this.#clock.elapsedMs() - (last?.beganAt ?? -Infinity) >= pauseMs - EARLY_MS;
   }
 
@@ -51,7 +49,7 @@ export class Pace {
     const after = lastChange(guest);
     const isRoutine =
       spec.intervalSeconds !== undefined && !isAwaited && last?.hasFailed === false && last.after === after;
-    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_MS;
+    const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_SECONDS * 1000;
     this.#last.set(metadata.uid, { beganAt: now, shownAt: isQuiet ? last.shownAt : now, hasFailed: false, after });
     return isQuiet;
   }

@@ -1,6 +1,12 @@
 /** The copies that a guest's replication jobs make. Pure. */
-import { type ClusterNode, findCondition, isInFuture, type ReplicationJob } from "../../crds/index.ts";
-import { SHOWN_EVERY_SECONDS, targetOf } from "../replication/index.ts";
+import {
+  type ClusterNode,
+  findCondition,
+  isInFuture,
+  type ReplicationJob,
+  SHOWN_EVERY_SECONDS,
+} from "../../crds/index.ts";
+import { targetOf } from "../replication/index.ts";
 
 export interface Copying {
   /** Not being deleted. */

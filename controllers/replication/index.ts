@@ -2,5 +2,4 @@
 export { longestPause } from "./calendar.ts";
 export { replicationController } from "./controller.ts";
 export { readSchedule, storageProblem, targetOf } from "./jobs.ts";
-export { SHOWN_EVERY_SECONDS } from "./lateness.ts";
 export { showCopies } from "./metrics.ts";

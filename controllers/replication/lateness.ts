@@ -1,13 +1,11 @@
 /** Since when the copy of a job is older than its schedule promises. Pure. */
-import type { ReplicationJob } from "../../crds/index.ts";
+import { type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";
 
 /** A run may take this long, or three times as long as the last one, before its copy counts as missing. */
 const RUN_SECONDS = 3_600;
 const RUN_FACTOR = 3;
-/** How often the status of a job with an interval is written. */
-export const SHOWN_EVERY_SECONDS = 60;
 
 /**
  * The moment from which a newer copy should be on the target, in seconds since the epoch: when the next run after the present copy has had its

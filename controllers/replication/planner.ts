@@ -2,9 +2,9 @@
  * When each replication job runs next, and why one does not. Pure: all times are seconds since the epoch, given by the
  * caller. Wall-clock time decides here because schedules are about wall clocks; nothing that guards data depends on it.
  */
+import { SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun } from "./calendar.ts";
 import type { Schedule } from "./calendar-grammar.ts";
-import { SHOWN_EVERY_SECONDS } from "./lateness.ts";
 
 export interface Job {
   id: string;
