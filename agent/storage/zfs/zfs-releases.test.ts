@@ -1,6 +1,7 @@
 /**
  * Each recording is of a volume with a job's snapshot, which is held and marked, and a user's. On OpenZFS the first also has a bookmark, and its
- * stream to a second volume was cut. The tools of 2.3 ran on the modules of 2.1.
+ * stream to a second volume was cut. The tools of 2.3 ran on the modules of 2.1. The OpenZFS recordings lack the property dev.quorate:stamp: it was
+ * added to their command lines by hand.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,6 +23,7 @@ for (const { release, play } of recordings(import.meta.dirname)) {
     const [state, missing] = await storage.inspect([root, data]);
     const [{ id, name, job, holds, newestOn } = assert.fail(), users] = state?.versions ?? [];
     assert.deepEqual([state?.guest, job, holds, newestOn], ["u100", "100-2", 1, ["n2", "n3"]]);
+    assert.equal(state?.versions[0]?.stamp?.sequence, ofOpenZfs(true) ? undefined : 7);
     assert.deepEqual([users?.name, users?.job, users?.writtenBytes], ["0", undefined, ofOpenZfs(0)]);
     assert.deepEqual(state?.abilities, ofOpenZfs(["Resume", "Cursors", "Compressed", "LargeBlocks"]));
     assert.deepEqual(
