@@ -15,17 +15,20 @@ interface Told {
   readonly volumes: readonly string[];
   readonly status: GuestStatus;
   readonly annotation?: string;
+  /** Gets the names of the volumes that are destroyed. */
+  readonly destroyed?: string[];
   /** What is on n2. A copy is of the run above. */
   readonly disks: Readonly<Record<string, "Own" | "Copy">>;
 }
 
 /** Prepares a start on n2. @returns the names of the volumes that got an empty disk */
-async function made({ volumes, status, annotation, disks }: Told): Promise<string[]> {
+async function made({ volumes, status, annotation, disks, destroyed }: Told): Promise<string[]> {
   using host = new FakeHost();
   const made: string[] = [];
   const storage = {
     shared: false,
     requireGuest: async () => undefined,
+    destroy: async ({ volume }) => void destroyed?.push(volume),
     inspect: async (ids: { vmid: number; volume: string }[]) =>
       ids.map((id) => ({
         id,
@@ -44,7 +47,12 @@ async function made({ volumes, status, annotation, disks }: Told): Promise<strin
     },
     spec: {
       resources: { cpu: 1, memory: "96Mi" },
-      volumes: volumes.map((name) => ({ name, storageName: "tank", size: "64Mi" })),
+      volumes: volumes.map((name) => ({
+        name,
+        storageName: "tank",
+        size: "64Mi",
+        ...(name === "swap" && { ifMissing: "CreateEmpty" }),
+      })),
       machine: { driver: "QEMU" },
     },
     status: { nodeName: "n2", vmid: 100, ...status },
@@ -126,6 +134,22 @@ describe("a volume that was taken out of the spec and is added again", () => {
     // The guest comes back to the node that has the disk.
     const back = { lastNodeName: "n1", volumes: [{ name: "root" }, { name: "old", lastNodeName: "n2" }] };
     assert.deepEqual(await made({ volumes, status: back, disks: { root: "Copy", old: "Own" } }), []);
+  });
+});
+
+describe("a volume that may begin empty", () => {
+  const start = async (lastNodeName, disks) => {
+    const [volumes, destroyed] = [["root", "swap"], []];
+    const status = { lastNodeName, volumes: volumes.map((name) => ({ name })) };
+    return [await made({ volumes, status, disks, destroyed }), destroyed];
+  };
+
+  it("does not prevent a failover, and replaces what an earlier stay has left", async () => {
+    assert.deepEqual(await start("n1", { root: "Copy", swap: "Own" }), [["swap"], ["swap"]]);
+  });
+
+  it("is not destroyed where the guest ran last", async () => {
+    assert.deepEqual((await start("n2", { root: "Own", swap: "Own" }))[1], []);
   });
 });
 

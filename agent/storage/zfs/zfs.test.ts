@@ -247,6 +247,21 @@ test("failures of ZFS get the reason a user can act on", () => {
   assert.match(unreadable.message, /zpool status -v/);
 });
 
+test("a pool without zstd still sends large blocks whole, and a refusal for split ones names the way out", async () => {
+  const features = ["lz4_compress\tactive", "zstd_compress\tdisabled", "large_blocks\tenabled"];
+  using host = openZfs().on(["zpool", "get"], features.map((line) => `feature@${line}\n`).join(""));
+  const [state] = await openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" }).inspect([root]);
+  assert.deepEqual(state?.abilities, ["LargeBlocks"]);
+  const replication = storageOn(host);
+  const to = { name: "quorate-100-0-20261121T000000Z", id: "1" };
+  const flags = (form) => replication.send(root, { to, form }).args.slice(1, -1);
+  assert.deepEqual([flags("LargeBlocks"), flags("Compressed")], [["-L"], ["-c", "-L"]]);
+  const printed = "incremental send stream requires -L (--large-block), to match previous receive.";
+  const refusal = replication.failure(new QuorateError("CommandFailed", printed));
+  assert.equal(refusal.reason, "NoCommonBase");
+  assert.match(refusal.message, /spec.setAsideOnNodeName/);
+});
+
 test("only a dataset that does not exist is to be created", async () => {
   for (const [stderr, reason, message] of [
     ["cannot open 'tank/guests': dataset does not exist", "StorageMissing", /create it/],
