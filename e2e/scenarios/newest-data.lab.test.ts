@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
-import { findCondition } from "../../crds/index.ts";
+import { type DiskInventory, findCondition } from "../../crds/index.ts";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
@@ -108,13 +108,17 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     assert.deepEqual(await records(await running()), written);
   });
 
-  it("after its host was shut down, with an age of zero", async () => {
+  it("after its host was shut down, with an age of zero and no recovery point", async () => {
     const home = await running();
     await replicate();
     const written = await write(home);
     await home.shutdown(120_000);
     assert.deepEqual(await records(await running(home)), written);
     assert.equal((await failoverFrom(home)).ageOfDataSeconds, 0);
+    await powerOn(home);
+    await replicate();
+    for (const host of scene().lab.hosts)
+      assert.doesNotMatch(await host.output("sh", ["-c", "zfs list -H; ls /srv/btrfs"]), /kept-/, host.name);
   });
 
   it("after two failures in a row, and the status names the age of the copy", async () => {
@@ -146,10 +150,16 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     const { installed } = scene();
     const home = await running();
     const replicated = await write(home);
-    await replicate();
+    const copied = await replicate();
     await home.run("umount", ["--lazy", "/srv/btrfs"]);
     assert.deepEqual(await records(await running(home)), replicated);
-    assert.equal((await failoverFrom(home)).reason, "DataMissing");
+    const { reason, ageOfDataSeconds = 0 } = await failoverFrom(home);
+    assert.equal(reason, "DataMissing");
+    const { storages = [] } = (await installed.get<DiskInventory>("diskinventory", home.name)).status ?? {};
+    const failedMs = Date.parse(storages.find(({ name }) => name === "trees")?.failureTime ?? "");
+    assert.ok(failedMs >= copied.to - 1000, "the report names the time of the failure");
+    // The guest could write to its open disks for as long as it ran.
+    assert.ok(ageOfDataSeconds >= (failedMs - copied.to) / 1000 + 57, "the copy is said to be newer than it is");
     assert.equal(findCondition(await installed.node(home.name), "StoragesAvailable")?.reason, "StorageMissing");
     assert.match(await installed.kubectl(["events", "--for", `clusternode/${home.name}`]), /StorageFailed/);
     assert.equal(home.isOn(), true);
