@@ -121,6 +121,9 @@ for (const written of ["nothing", "between the runs", "after the runs"])
     for (const [number, target] of ["n2", "n3"].entries()) {
       const request = { job: `${vmid}-${number}`, source: "n1", target, volumes: [root], nodes };
       succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
+      // On zfs-fuse this leaves a reservation, which must hinder neither a receive nor a branch.
+      const newest = (await n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
+      assert.equal(await n1.storage.replication?.isUnchanged?.(root, newest), true);
       // As if somebody had started the guest by hand.
       if (written === ["between the runs", "after the runs"][number]) await scribble(n1, root, { mib: 1 });
     }
