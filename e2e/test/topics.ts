@@ -53,6 +53,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "large clusters, whole hours and random faults in virtual time",
     also: ["simulator/scenarios.test.ts", "simulator/search.test.ts", "simulator/disks/disks.test.ts"],
   },
+  planted: {
+    about: "the random search finds each planted loss of data (SEED=n for other worlds)",
+    only: ["simulator/planted.test.ts"],
+  },
   properties: {
     about: "all property tests, with new seeds",
     also: testFilesWith(/^import .*testing\/properties\.ts/m),
