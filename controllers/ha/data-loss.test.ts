@@ -94,6 +94,12 @@ describe("the condition Fresh", () => {
     return [found?.status, found?.reason, found?.message];
   };
 
+  it("names a volume that is left out of replication, and the remedy", () => {
+    const data = { n2: { is: "NoCopy", volume: { name: "swap", replicate: false } } };
+    const { message } = freshness(web1().resource, { state: "Started", node: "n1" }, { data }, () => true);
+    assert.match(message, /Volume "swap" has replicate: false.*ifMissing: CreateEmpty/);
+  });
+
   it("names the nodes that could go on with the guest", () => {
     assert.deepEqual(fresh(undefined, "Started"), ["True", "Copied", "n2, n3 could go on with it"]);
     assert.equal(fresh(600, "Started")[2], "n2 could go on with it");

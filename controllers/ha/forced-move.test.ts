@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import {
   CLUSTER_NODES,
   CLUSTERS,
+  DISK_INVENTORIES,
   findCondition,
   GUESTS,
   GUESTS_ANNOTATION,
@@ -129,6 +130,25 @@ describe("a forced Migration of a guest under HA", () => {
     await lose();
     assert.equal(await force("n3", 900), "DataTooOld n1");
     assert.equal(await force(), "Arrived n3");
+  });
+
+  it("takes it from a living node that has lost its pool, once the start there was refused", async () => {
+    const { world, force, seen } = await cluster({ maxDataAgeSeconds: 60 });
+    const { client } = world;
+    await world.pass(10);
+    world.obeys = false;
+    world.annotations.set("n1", { [GUESTS_ANNOTATION]: "{}" });
+    await world.sees("web", "n1", "Stopped");
+    await client.create(DISK_INVENTORIES, { metadata: { namespace, name: "n1" }, spec: {} });
+    const how = { fieldManager: "test", subresource: "status" } as const;
+    const status = { storages: [{ name: "tank", state: "Missing" }], disks: [] };
+    await client.mergePatch(DISK_INVENTORIES, { namespace, name: "n1" }, { status }, how);
+    assert.equal(await force("n3", 7_200), "SourceOnline n1");
+    await world.answer("web", "n1", (await world.get(HA_RESOURCES, "web")).status.command.uid, "WrongData");
+    await world.pass(10);
+    world.obeys = true;
+    await force("n3", 7_200);
+    assert.equal(await seen(), "Arrived n3");
   });
 
   it("is no proof for a guest that no watchdog guarded", async () => {

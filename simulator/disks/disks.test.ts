@@ -126,6 +126,15 @@ const HISTORIES = {
     },
     ...{ ends: "node3", lost: 0, branches: 0 },
   },
+  "a copy that has outlived its job is used when the host dies": {
+    long: true,
+    steps: {
+      30: run("node2"),
+      35: { op: "job.delete", service, target: "node2", keep: true },
+      50: power("node1", false),
+    },
+    ...{ ends: "node2", lost: 21 },
+  },
   "the wait for the report of a lost pool is no age of the copies": {
     long: true,
     ...{
