@@ -27,7 +27,8 @@ import type { MemoryApi } from "./api/memory-api.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { ControllersPod } from "./controllers-pod.ts";
 import type { Corosync } from "./corosync.ts";
-import type { Disks } from "./disks/disks.ts";
+import type { Disks, Writer } from "./disks/disks.ts";
+import type { Guests } from "./guests.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { Recorder } from "./recorder.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -38,11 +39,17 @@ const UNTIMED_MS = 3 * 2_000 + 5_000;
 /** The CRM looks at least this often, and corosync's answer in the last words may be as old: so much later it may all be seen. */
 const RESOLUTION = 1_000;
 
+/** A host keeps its Lease while its last difference is on its way: this long at most. */
+const LAST_DIFFERENCE_MS = 60_000;
+/** From the end of that stream until the Lease is returned and taken. */
+const RELEASE_MS = 5_000;
+
 export interface WatchedWorld {
   readonly time: VirtualTime;
   readonly api: MemoryApi;
   readonly corosync: Corosync;
   readonly disks: Disks;
+  readonly guests: Guests;
   readonly recorder: Recorder;
   readonly nodes: ReadonlyMap<string, SimulatedNode>;
   /** Those that lead now. */
@@ -122,10 +129,12 @@ export class LateFence {
     }
   }
 
+  /** The witnesses hear nothing of what becomes of a host that is outside of their ring. */
   #noteRings(): void {
     const { corosync, time } = this.#world;
     const rings = corosync
       .rings()
+      .filter(({ members }) => corosync.isMajority(members, members))
       .map(({ members }) => members.join())
       .join("; ");
     if (rings === this.#rings) return;
@@ -179,10 +188,21 @@ export class LateFence {
     const livesByLease = this.#speaks(host);
     if (!isHeld || isOverridden || node?.spec.fencing.mode === "Hardware") return undefined;
     if (livesByLease && this.#isolation === "RunOn") return undefined;
-    // It keeps its Lease while a last difference is on its way.
-    if (livesByLease && this.#world.disks.transfers.slow.size > 0) return undefined;
+    if (livesByLease && this.#hasOnlyData(host.name)) return undefined;
     // A host that wakes up believes in its last membership for a while, and may say so.
     return `${majority.ground} ${leaseHolder(lease)}/${leaseEpoch(lease)} ${host.wokeUp} ${livesByLease}`;
+  }
+
+  /** No other host could go on with any of its guests, so they run on. */
+  #hasOnlyData(node: string): boolean {
+    const { api, disks, guests, nodes } = this.#world;
+    const others = [...nodes.values()].filter(
+      (host) => host.name !== node && this.#speaks(host) && !host.isInMaintenance(api),
+    );
+    const pools = others.map(({ name }) => disks.pool(name)).filter(({ state }) => state === "Available");
+    const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
+    const isOnlyHere = (guest: Writer | undefined) => guest && !pools.some((pool) => pool.startable(guest.volumes));
+    return running.length > 0 && running.every(isOnlyHere);
   }
 
   get #isolation(): IsolationPolicy | undefined {
@@ -198,10 +218,18 @@ export class LateFence {
     return this.#world.api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
   }
 
+  #sendsLast(node: string, { since, bound }: Wait): boolean {
+    const { nodes, disks, time } = this.#world;
+    const host = nodes.get(node);
+    const isHeldUp = time.now - (disks.transfers.heldUpAt.get(node) ?? Number.NEGATIVE_INFINITY) < RELEASE_MS;
+    return isHeldUp && host !== undefined && this.#speaks(host) && time.now < since + bound + LAST_DIFFERENCE_MS;
+  }
+
   #judge(node: string, wait: Wait): void {
     this.#compare();
     if (this.#waits.get(node) !== wait || this.#told.has(node)) return;
     const { api, time, recorder } = this.#world;
+    if (this.#sendsLast(node, wait)) return void time.after(RESOLUTION, () => this.#judge(node, wait));
     const guests = api.all(HA_RESOURCES).flatMap(({ metadata, spec, status }) => {
       const waits = status?.nodeName === node && status.guarded === true && WAITING.has(status.state ?? "");
       return waits && spec.state === "Started" ? [metadata.name] : [];

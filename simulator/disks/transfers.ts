@@ -34,6 +34,8 @@ export class Transfers {
   readonly cut = new Set<string>();
   /** By host: how long a stream to it takes, in milliseconds, where that is longer than usual. */
   readonly slow = new Map<string, number>();
+  /** By host: when a stream from it was last held up by a slow link, in virtual milliseconds. */
+  readonly heldUpAt = new Map<string, number>();
   readonly #servers = new Map<string, Server>();
   readonly #linked: (one: string, other: string) => boolean;
 
@@ -100,6 +102,7 @@ export class Transfers {
         const began = receiver.elapsedMs();
         const either = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
         for (let pause = STREAM_MS; receiver.elapsedMs() - began < (this.slow.get(node) ?? 1); pause = LOOK_MS) {
+          if (this.slow.has(node)) this.heldUpAt.set(pool.node, agent.time.now);
           await receiver.sleep(pause, either).catch(() => {
             throw new QuorateError("Aborted", `the transfer to node "${node}" was aborted`);
           });
