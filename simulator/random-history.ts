@@ -100,4 +100,6 @@ const KINDS: readonly { readonly motifs: readonly Motif[]; readonly rhythm: Rhyt
   EVERYTHING,
   EVERYTHING,
   EVERYTHING,
+  // An override does its harm only after its end, to a host that nobody has repaired.
+  { motifs: [overridden], rhythm: { ...WATCHED, count: [1, 3] } },
 ];
