@@ -25,8 +25,15 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     change(world, CLUSTERS, CLUSTER, { spec: { ha: { disarm } } });
   },
   arm: (_op, world) => change(world, CLUSTERS, CLUSTER, { spec: { ha: { disarm: null } } }),
-  "service.want": (op, world) =>
-    change(world, HA_RESOURCES, service(op), { spec: { state: STATES[op.state as Want] ?? "Started" } }),
+  /** As `kubectl quorate start` and `stop`. */
+  "service.want": (op, world) => {
+    const state = STATES[op.state as Want] ?? "Started";
+    const strategy = world.scenario.services[service(op)]?.run_strategy;
+    const [runStrategy, action] = state === "Started" ? ["Always", "Start"] : ["Halted", "Stop"];
+    if (strategy === undefined) change(world, HA_RESOURCES, service(op), { spec: { state } });
+    else if (strategy === "Always") change(world, GUESTS, service(op), { spec: { runStrategy } });
+    else administer({ ...op, op: "guest.request", action }, world);
+  },
   "service.move": (op, world) => {
     world.moves += 1;
     create(world, MIGRATIONS, {

@@ -79,10 +79,12 @@ export function declaredObjects(scenario: Scenario): Declared[] {
 export function declaredService(scenario: Scenario, id: string, service: ScenarioService): Declared[] {
   const { cpu, memory } = scenario.defined[id] ?? DEFAULT_DEFINED;
   const vmid = vmidOf(id);
+  const { run_strategy: strategy } = service;
   const guest: Spec<Guest> = {
     ...(vmid === undefined ? {} : { vmid }),
     initialNodeName: service.node,
     onBoot: false,
+    ...(strategy && { runStrategy: strategy === "Always" && service.want !== "started" ? "Halted" : strategy }),
     startDelaySeconds: 0,
     resources: { cpu, memory: `${memory}` },
     service: { unit: `${id}.service` },
@@ -92,7 +94,7 @@ export function declaredService(scenario: Scenario, id: string, service: Scenari
   const { jobs, policy } = service;
   return [
     declare(GUESTS, id, guest, { ...labels, ...(policy && { [POLICY_LABEL]: id }) }),
-    declare(HA_RESOURCES, id, resourceSpec(service)),
+    ...(strategy === undefined ? [declare(HA_RESOURCES, id, resourceSpec(service))] : []),
     ...Object.entries(jobs).map(([to, job]) => declare(REPLICATION_JOBS, jobName(id, to), jobSpec(id, to, job))),
     ...(policy === undefined ? [] : [declare(REPLICATION_POLICIES, id, policySpec(id, policy))]),
   ];

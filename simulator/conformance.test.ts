@@ -13,7 +13,7 @@ import { DIFFERENCES } from "./conformance-differences.ts";
 import type { SimEvent } from "./recorder.ts";
 import { simulateReference } from "./reference-world.ts";
 import { readScenario } from "./scenario.ts";
-import { simulate } from "./world.ts";
+import { simulate } from "./testing/thread.ts";
 
 const folder = process.env.QUORATE_CONFORMANCE ?? fileURLToPath(new URL("../../shared/conformance", import.meta.url));
 const present = existsSync(folder);

@@ -25,9 +25,11 @@ import {
   CLUSTER_NODES,
   type ClusterNode,
   CRM_HOLDER,
+  GUESTS,
   HA_RESOURCES,
   type HAResource,
   nodeLeaseName,
+  resourcesOf,
 } from "../crds/index.ts";
 import { LEASES, type Lease, leaseHolder } from "../kube/index.ts";
 import { checkFence } from "../plugin/prove.ts";
@@ -80,6 +82,8 @@ const HARMLESS = new Set([
   "service.lock",
   "service.unlock",
   "service.stats",
+  "guest.set",
+  "guest.request",
   "fence.device",
   "watchdog.break",
   "watchdog.mend",
@@ -216,9 +220,11 @@ export class Invariants {
     return this.#parts.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name: id })?.status?.state;
   }
 
-  /** Every guest that is wanted runs where it belongs. */
+  /** Every guest that is wanted runs where it belongs, or waits for a person. */
   get isWell(): boolean {
-    return this.#wanted().every((resource) => this.#isUp(resource) || resource.status?.state === "Error");
+    const waits = ({ metadata, status }: HAResource) =>
+      status?.state === "Error" || this.#parts.lacksData(metadata.name) !== undefined;
+    return this.#wanted().every((resource) => this.#isUp(resource) || waits(resource));
   }
 
   /** Notes who is up: a guest may be on its way just when all is settled. */
@@ -241,9 +247,10 @@ export class Invariants {
   }
 
   #wanted(): HAResource[] {
-    return this.#parts.api
-      .all(HA_RESOURCES)
-      .filter(({ metadata, spec }) => spec.state === "Started" && metadata.deletionTimestamp === undefined);
+    const { api } = this.#parts;
+    return resourcesOf({ guests: api.all(GUESTS), resources: api.all(HA_RESOURCES) }).filter(
+      ({ metadata, spec }) => spec.state === "Started" && metadata.deletionTimestamp === undefined,
+    );
   }
 
   /** Some node is allowed for it, with all of them online and every other guest left where it is. */

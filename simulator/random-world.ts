@@ -31,6 +31,8 @@ export interface World {
   readonly policy: Readonly<Record<string, unknown>>;
   /** In the order of their times, seconds. */
   readonly history: readonly Timed[];
+  /** Seconds after the history before the repairs begin. A cluster that gets well by itself ends without them. */
+  readonly rest?: number;
   readonly defect?: string;
 }
 
@@ -87,7 +89,7 @@ function labelled(random: Random, world: World): World {
 
 /** The world as a scenario file. `until`: seconds at which it ends, without a repair. */
 export function scenarioFile(world: World, name: string, description: string, until?: number): Record<string, unknown> {
-  const last = world.history.at(-1)?.at ?? FIRST_FAULT;
+  const last = (world.history.at(-1)?.at ?? FIRST_FAULT) + (world.rest ?? 0);
   const repairs =
     until === undefined ? REPAIRS.map((after): Timed => ({ at: last + after, op: { op: "repair" } })) : [];
   const settled = last + Math.max(...REPAIRS) + SETTLES;
@@ -199,6 +201,7 @@ const COMMANDS = new Set([
   "service.want",
   "service.move",
   "service.stop",
+  "guest.request",
   "service.lock",
   "service.unlock",
   "maintenance",

@@ -16,6 +16,8 @@ export interface SimEvent {
 
 export class Recorder {
   readonly events: SimEvent[] = [];
+  /** The first that has no accepted reason. */
+  violation: SimEvent | undefined;
   /** Told of each event. */
   onEvent: ((event: SimEvent) => void) | undefined;
 
@@ -24,6 +26,7 @@ export class Recorder {
     const kind = event.actor === "coordinator" ? scenarioKind(event.kind) : event.kind;
     const added: SimEvent = { i: this.events.length, t: Math.round(t * 1000) / 1000, ...event, kind };
     this.events.push(added);
+    if (added.class === "violation" && added.because === undefined) this.violation ??= added;
     this.onEvent?.(added);
   }
 

@@ -13,12 +13,13 @@ export const CHOICES = {
   method: ["bruteforce", "topsis"],
   timings: ["file", "quorate"],
   want: ["started", "stopped", "disabled", "ignored"],
+  run_strategy: ["Always", "Manual"],
 } as const;
 
 const choices = (...fields: (keyof typeof CHOICES)[]) =>
   Object.fromEntries(fields.map((field) => [field, { enum: CHOICES[field] }]));
 
-const SERVICE = { properties: choices("want") };
+const SERVICE = { properties: choices("want", "run_strategy") };
 const POLICY = {
   properties: {
     ...choices("on_shutdown", "isolation", "scheduler"),

@@ -31,6 +31,8 @@ export interface ScenarioJob {
 export interface ScenarioService {
   readonly node: string;
   readonly want: Want;
+  /** With one, it has no HAResource. */
+  readonly run_strategy?: "Always" | "Manual";
   readonly max_restart: number;
   readonly max_relocate: number;
   readonly failback: boolean;
@@ -238,6 +240,7 @@ export function parseService(service: Json): ScenarioService {
   return {
     node: String(service.node),
     want: choice(service, "want"),
+    ...(service.run_strategy !== undefined && { run_strategy: choice(service, "run_strategy") }),
     max_restart: number(service.max_restart, 1),
     max_relocate: number(service.max_relocate, 1),
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",

@@ -12,8 +12,9 @@ import { simulateWithBound } from "./testing/thread.ts";
 /** By which corosync's answer in the last words may be old: the bound that is shown comes without it. */
 const ANSWER_AGE_MS = 500;
 
-/** What a scenario costs grows with its nodes and its seconds. `make test-long` runs the large and long ones. */
-const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 1500;
+/** A scenario costs by its nodes and its seconds. `make test-long` runs the large and long ones, and each to its very end. */
+const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 1100;
+const AFTERMATH_SECONDS = 70;
 
 const folder = fileURLToPath(new URL("./scenarios", import.meta.url));
 
@@ -21,9 +22,10 @@ for (const file of readdirSync(folder)
   .filter((name) => name.endsWith(".json"))
   .sort()) {
   const scenario = readScenario(join(folder, file));
-  if (Object.keys(scenario.nodes).length * scenario.endTime > MOST_NODE_SECONDS) continue;
+  const times = [...scenario.batches.map(({ at }) => at), ...scenario.checks.map(({ after = 0 }) => after)];
+  if (Object.keys(scenario.nodes).length * (Math.max(...times) + AFTERMATH_SECONDS) > MOST_NODE_SECONDS) continue;
   test(`${scenario.name}: ${scenario.description}`, async () => {
-    const { events, recoveryBound } = await simulateWithBound(scenario);
+    const { events, recoveryBound } = await simulateWithBound({ scenario, untilQuiet: !LONG });
     if (!scenario.checks.some((check) => check.match.class === "violation")) {
       assert.deepEqual(
         events.filter((event) => event.class === "violation"),

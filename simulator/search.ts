@@ -6,10 +6,9 @@ import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { randomDiskWorld } from "./disks/random-disks.ts";
 import { Random } from "./random.ts";
 import { isFault, randomWorld, scenarioFile, scenarioOf, type World } from "./random-world.ts";
-import type { SimEvent } from "./recorder.ts";
-import { parseScenario } from "./scenario.ts";
+import { parseScenario, type Scenario } from "./scenario.ts";
 import { shrink } from "./shrink.ts";
-import { simulate } from "./world.ts";
+import { World as Cluster } from "./world.ts";
 
 export interface SearchOptions {
   readonly seed: number;
@@ -82,12 +81,14 @@ export function countFaults(world: World): number {
 export function firstViolation(world: World): Promise<Violation | undefined> {
   // Requests fail all the time, and nobody reads where.
   Error.stackTraceLimit = 0;
-  return violationIn(() => simulate(scenarioOf(world)));
+  return violationIn(() => scenarioOf(world));
 }
 
-async function violationIn(run: () => Promise<readonly SimEvent[]>): Promise<Violation | undefined> {
+async function violationIn(scenario: () => Scenario): Promise<Violation | undefined> {
   try {
-    const event = (await run()).find((each) => each.class === "violation" && each.because === undefined);
+    const cluster = await Cluster.make(scenario());
+    await cluster.run({ untilViolation: true });
+    const event = cluster.recorder.violation;
     if (event === undefined) return undefined;
     const { i: _i, t, actor: _actor, class: _class, kind, subject = "", ...shown } = event;
     return { kind, subject, t, text: `${kind} ${subject} ${JSON.stringify(shown)}` };
@@ -101,7 +102,7 @@ async function violationIn(run: () => Promise<readonly SimEvent[]>): Promise<Vio
 async function smallest(world: World, first: Violation, name: string): Promise<Omit<Found, "index">> {
   const description = `found by the fault search: ${first.kind}`;
   const play = (candidate: World, end?: number) =>
-    violationIn(() => simulate(parseScenario(scenarioFile(candidate, name, description, end))));
+    violationIn(() => parseScenario(scenarioFile(candidate, name, description, end)));
   const then = Math.ceil(first.t) + 1;
   const end = (await play(world, then))?.kind === first.kind ? then : undefined;
   const small = await shrink(world, async (candidate) => (await play(candidate, end))?.kind === first.kind);

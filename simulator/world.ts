@@ -49,6 +49,8 @@ const SETTLING = [20, 15, 10, 5];
 const WELL_AFTER = 25;
 const LOOK_AGAIN_MS = 5_000;
 const WRITE_MS = 1_000;
+/** Operations that can make another replica of the controllers take over. Without them a standby would only cost time. */
+const NEEDS_STANDBY = /^(leader|coordinator|api|watches|store|release|namespace)\./;
 
 export class World implements Stage {
   readonly scenario: Scenario;
@@ -139,7 +141,9 @@ export class World implements Stage {
       node.disk.write("/etc/corosync/authkey", AUTHKEY);
       node.disk.write("/etc/enabled/corosync.service", "");
     }
-    world.pods.push(world.#pod("controllers-a"), world.#pod("controllers-b"));
+    world.pods.push(world.#pod("controllers-a"));
+    if (scenario.batches.some(({ ops }) => ops.some(({ op }) => NEEDS_STANDBY.test(op))))
+      world.pods.push(world.#pod("controllers-b"));
     return world;
   }
 
@@ -165,7 +169,7 @@ export class World implements Stage {
     return cluster?.status?.timings?.recoveryBound?.milliseconds ?? 0;
   }
 
-  async run(): Promise<SimEvent[]> {
+  async run({ untilViolation = false } = {}): Promise<SimEvent[]> {
     const { batches, endTime, settledAt, nodes } = this.scenario;
     for (const { at, ops } of batches)
       this.time.at(at * 1000, () => {
@@ -184,6 +188,7 @@ export class World implements Stage {
       this.#invariants.afterEvent();
       this.#lateFence.look();
       this.#needlessReset.look();
+      if (untilViolation && this.recorder.violation !== undefined) this.time.stop();
     });
     this.#finals();
     this.#end();
@@ -255,6 +260,7 @@ export class World implements Stage {
     const fought = this.#livelock.written(write, this.time.now);
     if (fought !== undefined) this.#endInLivelock(fought);
     this.#invariants.written(write);
+    this.#dataRules.written(write);
     const crash = this.crashAfter;
     if (crash === undefined || crmWriteOf(write) !== (crash.effect as CrmWriteName)) return;
     this.crashAfter = undefined;
@@ -280,10 +286,10 @@ export class World implements Stage {
   /** A cluster that stays healthy teaches nothing more, so the run ends. */
   #endWhenWell(wasWell: boolean): void {
     const isWhole = [...this.nodes.values()].every(
-      ({ name, power, goesDown }) =>
-        this.scenario.nodes[name]?.joined !== true || (power && !goesDown && this.isMember(name)),
+      ({ name, agentRuns, goesDown }) =>
+        this.scenario.nodes[name]?.joined !== true || (agentRuns && !goesDown && this.isMember(name)),
     );
-    const isWell = isWhole && this.leader !== undefined && this.#invariants.isWell;
+    const isWell = isWhole && this.disks.isWhole && this.leader !== undefined && this.#invariants.isWell;
     if (isWell && wasWell) {
       this.#invariants.settled();
       this.time.stop();

@@ -3,7 +3,8 @@
  *
  * - data.wrong-report: the DiskInventory of a healthy node differs from its pool.
  * - data.not-newest: a guest started without records that a healthy node has.
- * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented.
+ * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
+ * - data.move-loses: a Migration succeeded, and its target lacks the last records.
  * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
  * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
  * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
@@ -11,7 +12,17 @@
  * - data.not-sent: after an orderly end, a healthy target lacks the last records.
  */
 import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
-import { DATA_LOSS_ANNOTATION, GUESTS, HA_RESOURCES, type HAResource, REPLICATION_JOBS } from "../../crds/index.ts";
+import {
+  type AnyResource,
+  DATA_LOSS_ANNOTATION,
+  GUESTS,
+  HA_RESOURCES,
+  implicitResource,
+  MIGRATIONS,
+  type Migration,
+  REPLICATION_JOBS,
+} from "../../crds/index.ts";
+import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
@@ -30,6 +41,8 @@ const SOON_MS = 15_000;
 const STARTS_WITHIN_MS = 70_000;
 /** A failed pool is reported after a minute. */
 const POOL_REPORT_MS = 75_000;
+/** The pause between the starts of a guest without HA grows with the time that it is down, up to this. */
+const LONGEST_BACKOFF_MS = 320_000;
 /** No removal can notice that the other holder's pool is lost in the same moment. */
 const RACE_MS = 15_000;
 
@@ -89,7 +102,7 @@ export class DataRules implements DiskObserver {
       this.#violated("data.not-newest", name, { ...shown, holder: better.node, has: numberOf(better.content) });
     const resource = this.#resource(guest);
     const isAccepted = resource?.metadata.annotations?.[DATA_LOSS_ANNOTATION] !== undefined;
-    if (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS)
+    if (resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS))
       this.#violated("data.too-old", name, { ...shown, lostMs });
     const startedAt = this.#world.time.now;
     this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, lostMs));
@@ -110,6 +123,20 @@ export class DataRules implements DiskObserver {
       .map(({ status }) => status?.targetNodeName ?? node)
       .filter((target) => target !== node && hasBase(target));
     this.#ends.set(guest, { node, content: guest.newest, at: time.now, targets });
+  }
+
+  written({ type, before, after }: StoreWrite): void {
+    const hasSucceeded = (migration: unknown) => (migration as Migration | undefined)?.status?.state === "Succeeded";
+    if (type.plural !== MIGRATIONS.plural || hasSucceeded(before) || !hasSucceeded(after)) return;
+    const { spec, status } = after as Migration;
+    const { guestName, targetNodeName: node } = spec;
+    if (status?.sourceNodeName === node) return;
+    const { disks, nodes } = this.#world;
+    const guest = disks.writers.get(guestName);
+    if (guest === undefined || !nodes.has(node) || !this.#health.serves(node, KNOWN_MS)) return;
+    const has = disks.pool(node).startable(guest.volumes)?.content;
+    if (has !== guest.newest)
+      this.#violated("data.move-loses", guestName, { node, has: numberOf(has), newest: numberOf(guest.newest) });
   }
 
   /** The host is about to switch itself off after an orderly shutdown. */
@@ -164,11 +191,11 @@ export class DataRules implements DiskObserver {
 
   #requireRunning(guest: Writer): void {
     const { guests, disks, time, nodes } = this.#world;
-    const { spec, status } = this.#resource(guest) ?? {};
+    const { spec, status, guest: withoutHa } = this.#resource(guest) ?? {};
     const host = nodes.get(status?.nodeName ?? "");
     const isWanted = spec?.state === "Started" && status?.state !== "Freeze" && this.#health.controls(0);
     // A host that is neither healthy nor off may still run the guest, or come back in a moment.
-    const isSettled = host !== undefined && (!host.power || this.#health.isOnline(host.name, 0));
+    const isSettled = host !== undefined && ((!host.power && !withoutHa) || this.#health.isOnline(host.name, 0));
     const isDown = isWanted && isSettled && guests.nodesOf(guest.name).length === 0;
     const holders = isDown ? this.#holders(guest, 0).filter((holder) => this.#mayUse(guest, holder)) : [];
     const isCalm = [...nodes.values()].every(
@@ -179,7 +206,8 @@ export class DataRules implements DiskObserver {
     const circumstances = JSON.stringify([pools, [...nodes.values()].map(({ life }) => life)]);
     const known = this.#down.get(guest);
     if (known?.circumstances !== circumstances) return void this.#down.set(guest, { since: time.now, circumstances });
-    const limit = STARTS_WITHIN_MS + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
+    const backoff = withoutHa ? Math.min(known.since - (guest.newest?.at ?? 0), LONGEST_BACKOFF_MS) : 0;
+    const limit = STARTS_WITHIN_MS + backoff + (pools.every((state) => state === "Available") ? 0 : POOL_REPORT_MS);
     const has = Object.fromEntries(holders.map(({ node, content }) => [node, numberOf(content)]));
     if (time.now - known.since > limit)
       this.#violated("data.unused", guest.name, { state: status?.state, has, newest: numberOf(guest.newest) });
@@ -213,8 +241,10 @@ export class DataRules implements DiskObserver {
       this.#violated("data.loss-not-shown", guest.name, { node, lostMs, shown });
   }
 
-  #resource({ name }: Writer): HAResource | undefined {
-    return this.#world.api.peek(HA_RESOURCES, { namespace: NAMESPACE, name });
+  #resource({ name }: Writer): AnyResource | undefined {
+    const { api } = this.#world;
+    const guest = api.peek(GUESTS, { namespace: NAMESPACE, name });
+    return api.peek(HA_RESOURCES, { namespace: NAMESPACE, name }) ?? (guest && implicitResource(guest));
   }
 
   #guestStatus({ name }: Writer) {
@@ -222,6 +252,7 @@ export class DataRules implements DiskObserver {
   }
 }
 
-function limitMs(resource: HAResource | undefined): number {
+function limitMs(resource: AnyResource | undefined): number {
+  if (resource?.guest !== undefined) return 0;
   return (resource?.spec.maxDataAgeSeconds ?? Infinity) * 1000;
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG } from "../../lib/testing/long.ts";
 import { parseScenario } from "../scenario.ts";
-import { simulate } from "../testing/thread.ts";
+import { simulate, untilViolation } from "../testing/thread.ts";
 import { DATA_DEFECTS } from "./data-defects.ts";
 
 const service = "vm:101";
@@ -33,6 +33,7 @@ const HISTORIES = {
   "a move of a stopped guest from a node without its newest data loses nothing": {
     jobs: both,
     steps: {
+      25: run("node2"),
       30: link("node1", { up: false }),
       50: want("stopped"),
       60: power("node1", false),
@@ -41,7 +42,7 @@ const HISTORIES = {
       135: move("node3"),
       160: want("started"),
     },
-    ...{ ends: "node3", lost: 0, defect: "starts-any-data" },
+    ...{ ends: "node3", lost: 0, defect: "starts-any-data", by: /^data\.move-loses/ },
   },
   "a stopped guest is moved twice": {
     long: true,
@@ -163,7 +164,7 @@ const HISTORIES = {
 function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, policy = {}, settles = 35 }, defect?) {
   const times = Object.keys(steps).map(Number);
   const node = { power: true, network: true };
-  return simulate(
+  return (defect === undefined ? simulate : untilViolation)(
     parseScenario({
       ...{ name: "history", timings: "quorate", cluster: { transfer_network: true }, defect },
       setup: {
@@ -179,6 +180,11 @@ function play({ steps, jobs = { node2: daily }, guest, group, groups = {}, polic
 const violations = (events) => events.filter((event) => event.class === "violation");
 
 for (const [name, history] of Object.entries(HISTORIES)) {
+  if (history.defect !== undefined)
+    test(`the planted defect ${history.defect} is found where ${name}`, async () => {
+      const events = await play({ ...history, settles: 110 }, history.defect);
+      assert.match(violations(events)[0]?.kind ?? "nothing", history.by ?? /^data\./);
+    });
   if (history.long && !LONG) continue;
   test(name, async () => {
     const events = await play(history);
@@ -190,11 +196,6 @@ for (const [name, history] of Object.entries(HISTORIES)) {
     const { running_on, branches } = events.find((event) => event.class === "final" && event.subject === service);
     assert.equal(running_on, history.ends ?? starts.at(-1).node);
     if (history.branches !== undefined) assert.equal(branches, history.branches);
-  });
-  if (!LONG || history.defect === undefined) continue;
-  test(`the planted defect ${history.defect} is found where ${name}`, async () => {
-    const events = await play({ ...history, settles: 110 }, history.defect);
-    assert.match(violations(events)[0]?.kind ?? "nothing", /^data\./);
   });
 }
 

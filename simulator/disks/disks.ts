@@ -64,6 +64,12 @@ export class Disks {
     return [...this.#pools.values()];
   }
 
+  /** No pool and no network for copies has a fault. */
+  get isWhole(): boolean {
+    const { cut, slow } = this.transfers;
+    return cut.size + slow.size === 0 && this.pools.every(({ state }) => state === "Available");
+  }
+
   pool(node: string): Pool {
     const pool = this.#pools.get(node) ?? new Pool(node, this.#surroundings);
     this.#pools.set(node, pool);

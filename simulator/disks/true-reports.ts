@@ -6,6 +6,8 @@ import type { Health } from "./health.ts";
 
 /** A copy that only advances is reported once a minute. */
 const REPORTED_WITHIN_MS = 75_000;
+/** Disks that vanish from a working pool are missed at its next listing. */
+const MISSED_WITHIN_MS = 145_000;
 
 /** Compares the DiskInventories with the pools. */
 export class TrueReports {
@@ -25,9 +27,10 @@ export class TrueReports {
     for (const node of names) {
       const [key, holds, reports] = [`${guest.name} ${node}`, this.#holds(guest, node), this.#reports(guest, node)];
       const known = this.#seen.get(key);
+      const withinMs = holds === "" ? MISSED_WITHIN_MS : REPORTED_WITHIN_MS;
       if (known?.holds !== holds || known.reports !== reports) this.#seen.set(key, { holds, reports, since: time.now });
-      else if (holds !== reports && holds !== "a part" && time.now - known.since > REPORTED_WITHIN_MS)
-        if (this.#health.serves(node, REPORTED_WITHIN_MS)) return { node, holds, reports };
+      else if (holds !== reports && holds !== "a part" && time.now - known.since > withinMs)
+        if (this.#health.serves(node, withinMs)) return { node, holds, reports };
     }
     return undefined;
   }

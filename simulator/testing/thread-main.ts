@@ -1,15 +1,30 @@
 /** The other end of thread.ts. */
 import { parentPort } from "node:worker_threads";
 import type { Scenario } from "../scenario.ts";
-import { search } from "../search.ts";
+import { firstViolation, search } from "../search.ts";
 import { simulate, World } from "../world.ts";
 
-async function simulateWithBound(scenario: Scenario) {
+/** Longer than the proof of a fence takes. */
+const QUIET_SECONDS = 35;
+
+/** @param untilQuiet it ends early, when its last operation is done and nothing happens any more */
+async function simulateWithBound({ scenario, untilQuiet }: { scenario: Scenario; untilQuiet: boolean }) {
   const world = await World.make(scenario);
+  const { time, recorder } = world;
+  const endIfQuiet = () => {
+    const quietAt = Math.ceil((recorder.events.at(-1)?.t ?? 0) + QUIET_SECONDS) * 1000;
+    if (time.now >= quietAt) time.stop();
+    else time.at(quietAt, endIfQuiet);
+  };
+  if (untilQuiet) time.at(((scenario.batches.at(-1)?.at ?? 0) + QUIET_SECONDS) * 1000, endIfQuiet);
   return { events: await world.run(), recoveryBound: world.recoveryBound };
 }
 
-const jobs = { simulate, simulateWithBound, search };
+async function untilViolation(scenario: Scenario) {
+  return (await World.make(scenario)).run({ untilViolation: true });
+}
+
+const jobs = { simulate, simulateWithBound, untilViolation, firstViolation, search };
 export type Jobs = typeof jobs;
 
 parentPort?.on("message", async ({ name, argument }: { name: keyof Jobs; argument: never }) => {

@@ -26,3 +26,5 @@ function inThread<N extends keyof Jobs>(name: N): Jobs[N] {
 export const simulate = inThread("simulate");
 export const simulateWithBound = inThread("simulateWithBound");
 export const search = inThread("search");
+export const untilViolation = inThread("untilViolation");
+export const firstViolation = inThread("firstViolation");
