@@ -44,7 +44,7 @@ for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {
 }
 
 test("a scenario has the same history each time", async () => {
-  const scenario = scenarioOf(worldOf(SEED, 1));
+  const scenario = scenarioOf(worldOf(SEED, 2));
   assert.deepEqual(await simulate(scenario), await simulate(scenario));
 });
 

@@ -1,6 +1,7 @@
 /** Ways of losing data that this project once had. If several rules prevent the same history, the defect disables all of them. */
 import { DISK_INVENTORIES, type DiskReport, GUESTS, HA_RESOURCES, REPLICATION_JOBS } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
 import { changed } from "../defect-objects.ts";
 import { type Seams, through } from "../seams.ts";
 import type { Defect } from "../stage.ts";
@@ -54,8 +55,21 @@ export const DATA_DEFECTS: Readonly<Record<string, Defect>> = {
     plant: () => reported((disks) => disks.map((disk) => ({ ...disk, sequence: 1 }))),
   },
   "left-disk-unknown": {
-    summary: "the CRM does not know of the disk that a guest leaves behind",
-    plant: () => reported((disks) => disks.filter(({ role }) => role !== "Own")),
+    summary: "the CRM does not know of the disk that a guest leaves behind, and no job runs after the move",
+    plant: ({ api }) => {
+      const ranThere = new Set<string>();
+      const hasLeft = (name: string) => {
+        const guest = api.peek(GUESTS, { namespace: NAMESPACE, name });
+        return guest?.status?.nodeName !== guest?.spec.initialNodeName;
+      };
+      const see = changed(REPLICATION_JOBS, ({ spec }) => ({ spec: { ...spec, suspend: hasLeft(spec.guestName) } }));
+      const controllers = reported((disks, node) => {
+        const runOf = ({ vmid, run }: DiskReport) => `${node} ${vmid} ${run}`;
+        for (const disk of disks) if (disk.role === "Own") ranThere.add(runOf(disk));
+        return disks.filter((disk) => !ranThere.has(runOf(disk)));
+      });
+      return { ...controllers, agent: (client) => through(client, { see }) };
+    },
   },
   "last-difference-unknown": {
     summary: "the CRM does not hear who got the last difference",
