@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { LONG } from "../lib/testing/long.ts";
 import { crdManifests, type Schema, schemaOf } from "./manifests.ts";
 import { startApi } from "./testing/index.ts";
 
@@ -44,7 +45,9 @@ describe("what a user of kubectl sees", { skip }, () => {
 
   it("shows the text of each object and its fields", async () => {
     for (const manifest of crdManifests()) {
+      // Each takes a run of kubectl, and there are hundreds.
       for (const [path, schema] of objects(manifest.spec.names.plural, schemaOf(manifest))) {
+        if (!LONG && path.split(".").length > 2) continue;
         const { stdout } = await controlPlane.kubectl(["explain", path]);
         const shown = stdout.replaceAll(/\s+/g, " ");
         const fields = Object.entries(schema.properties ?? {}).filter(([name]) => !/^(apiVersion|kind)$/.test(name));

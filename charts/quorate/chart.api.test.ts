@@ -22,6 +22,9 @@ const EVERYTHING = [
 /** The one value without a default. */
 const IMAGE = "--set=image.repository=registry.example/quorate";
 
+/** The definitions are most of the work of rendering. */
+const NO_KINDS = "--set=crds.install=false";
+
 const RIGHTS: Record<string, [verb: string, may: "yes" | "no", what: string][]> = {
   "quorate-agent": [
     ["watch", "yes", "quorate.dev/clusternodes"],
@@ -145,7 +148,7 @@ describe("the chart with helm", { skip }, () => {
     helm("install", "quorate", chart, IMAGE, "--namespace", NAMESPACE, "--create-namespace", ...args);
   const uninstall = () => helm("uninstall", "quorate", "--namespace", NAMESPACE);
   const template = async (...args: string[]) =>
-    loadAll(await helm("template", "quorate", chart, IMAGE, "--namespace", NAMESPACE, ...args)) as Manifest[];
+    loadAll(await helm("template", "quorate", chart, IMAGE, NO_KINDS, "--namespace", NAMESPACE, ...args)) as Manifest[];
 
   it("passes helm's own checks", async () => {
     assert.match(await helm("lint", "--strict", chart), /0 chart\(s\) failed/);
@@ -162,7 +165,7 @@ describe("the chart with helm", { skip }, () => {
     for (const host of ["https://10.6.0.254", "10.6.0.254:6443", "api.example/", "[fd00::1]"])
       await refused(`apiServer.host=${host}`, /at '\/apiServer\/host': '.*' does not match pattern/);
     for (const host of ["", "10.6.0.254", "api-1.example.com", "fd00:6::1"])
-      await helm("template", chart, IMAGE, `--set=apiServer.host=${host}`);
+      await helm("template", chart, IMAGE, NO_KINDS, `--set=apiServer.host=${host}`);
   });
 
   it("is accepted by the API server without unknown fields, with all options on and off", async () => {
@@ -427,9 +430,9 @@ describe("the chart with helm", { skip }, () => {
       kind: "SubjectAccessReview",
       spec: { user, resourceAttributes },
     };
-    const { stdout } = await controlPlane.kubectl(["create", "-f", "-", "-o", "jsonpath={.status.allowed}"], {
-      input: JSON.stringify(review),
-    });
+    // kubectl would parse the whole OpenAPI document to validate this kind.
+    const create = ["create", "--validate=false", "-f", "-", "-o", "jsonpath={.status.allowed}"];
+    const { stdout } = await controlPlane.kubectl(create, { input: JSON.stringify(review) });
     return stdout === "true";
   }
 

@@ -63,9 +63,13 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   conformance: { about: "all conformance scenarios", also: ["simulator/conformance.test.ts"] },
   api: {
-    about: "leader election and outages of a real API server, in real time",
+    about: "leader election and outages of a real API server, in real time; `kubectl explain` of every field",
     only: ["controllers/ha/api-flaps.api.test.ts", "kube/election.api.test.ts"],
-    also: ["agent/replication/transfer/admission.api.test.ts", "kube/watch-cache.api.test.ts"],
+    also: [
+      "agent/replication/transfer/admission.api.test.ts",
+      "kube/watch-cache.api.test.ts",
+      "crds/surface.api.test.ts",
+    ],
   },
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
