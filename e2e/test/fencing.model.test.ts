@@ -32,8 +32,8 @@ async function check(
     await execa("spin", ["-a", ...flags, model], { cwd: folder, timeout: 180_000 });
     const mode = property === "never-twice" ? ["-DSAFETY"] : [];
     // tcc takes a twentieth of gcc's time, which is most of a small search.
-    const [compiler, ...optimise] = isLarge ? ["gcc", "-O2"] : ["tcc"];
-    await execa(compiler, [...optimise, "-w", ...mode, "-DCOLLAPSE", "-DMEMLIM=4000", "-o", "pan", "pan.c"], {
+    const [compiler, ...optimise] = isLarge ? ["gcc", "-O1"] : ["tcc"];
+    await execa(compiler, [...optimise, "-w", ...mode, "-DMEMLIM=4000", "-o", "pan", "pan.c"], {
       cwd: folder,
       timeout: 180_000,
     });
@@ -96,7 +96,8 @@ describe("the fencing protocol, model-checked", () => {
     },
   } as Record<string, Record<string, number | true>>)) {
     it(`never lets a guest run twice, ${name}`, async () => {
-      const verdict = await check(LONG ? defines : { ...defines, FAULTS: FEW_FAULTS }, "never-twice", LONG);
+      const isLarge = LONG || "WITH_ORDERLY_END" in defines;
+      const verdict = await check(LONG ? defines : { ...defines, FAULTS: FEW_FAULTS }, "never-twice", isLarge);
       assert.equal(verdict.errors, 0, verdict.what);
       assert.ok(verdict.states > (LONG ? 10_000 : 500), `only ${verdict.states} states: the faults were not explored`);
     });
