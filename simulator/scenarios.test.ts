@@ -22,10 +22,11 @@ for (const file of readdirSync(folder)
   .filter((name) => name.endsWith(".json"))
   .sort()) {
   const scenario = readScenario(join(folder, file));
-  const times = [...scenario.batches.map(({ at }) => at), ...scenario.checks.map(({ after = 0 }) => after)];
-  if (Object.keys(scenario.nodes).length * (Math.max(...times) + AFTERMATH_SECONDS) > MOST_NODE_SECONDS) continue;
+  const waits = scenario.checks.map(({ count, after = 0, before = after }) => (count === 0 ? before : after));
+  const last = Math.max(0, ...scenario.batches.map(({ at }) => at), ...waits);
+  if (Object.keys(scenario.nodes).length * (last + AFTERMATH_SECONDS) > MOST_NODE_SECONDS) continue;
   test(`${scenario.name}: ${scenario.description}`, async () => {
-    const { events, recoveryBound } = await simulateWithBound({ scenario, untilQuiet: !LONG });
+    const { events, recoveryBound } = await simulateWithBound({ scenario, mayEndAfter: LONG ? scenario.endTime : last });
     if (!scenario.checks.some((check) => check.match.class === "violation")) {
       assert.deepEqual(
         events.filter((event) => event.class === "violation"),

@@ -7,8 +7,8 @@ import { simulate, World } from "../world.ts";
 /** Longer than the proof of a fence takes. */
 const QUIET_SECONDS = 35;
 
-/** @param untilQuiet it ends early, when its last operation is done and nothing happens any more */
-async function simulateWithBound({ scenario, untilQuiet }: { scenario: Scenario; untilQuiet: boolean }) {
+/** @param mayEndAfter seconds after which it ends early, as soon as nothing happens any more */
+async function simulateWithBound({ scenario, mayEndAfter }: { scenario: Scenario; mayEndAfter: number }) {
   const world = await World.make(scenario);
   const { time, recorder } = world;
   const endIfQuiet = () => {
@@ -16,7 +16,7 @@ async function simulateWithBound({ scenario, untilQuiet }: { scenario: Scenario;
     if (time.now >= quietAt) time.stop();
     else time.at(quietAt, endIfQuiet);
   };
-  if (untilQuiet) time.at(((scenario.batches.at(-1)?.at ?? 0) + QUIET_SECONDS) * 1000, endIfQuiet);
+  time.at((mayEndAfter + QUIET_SECONDS) * 1000, endIfQuiet);
   return { events: await world.run(), recoveryBound: world.recoveryBound };
 }
 
