@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Guest, GuestStatus } from "../../crds/index.ts";
-import { type GuestFacts, guestFindings, newFault } from "./conditions.ts";
+import { beginsHalt, type GuestFacts, guestFindings, newFault } from "./conditions.ts";
 import { unitEnabled } from "./unit-faults.ts";
 
 test("a fault is told once, and a unit that is enabled or has ended keeps the reason of its state", () => {
@@ -19,4 +19,19 @@ test("a fault is told once, and a unit that is enabled or has ended keeps the re
   assert.deepEqual(told("Running", unitEnabled("web.service")), ["Running", "UnitEnabled"]);
   assert.deepEqual(told("Running", unitEnabled("web.service")), ["Running", undefined]);
   assert.deepEqual(told("Stopped", { reason: "UnitFailed", message: "it ended" }), ["Stopped", undefined]);
+});
+
+test("a halt is a transition of Ready also after a failed probe, and only once", () => {
+  const begins = ([state, reason], now) =>
+    beginsHalt({ status: { state, conditions: [{ type: "Ready", reason }] } }, now[0], {
+      type: "Ready",
+      reason: now[1],
+    });
+  const [unready, paused, stopped] = [
+    ["Running", "ProbeFailed"],
+    ["Running", "NoSpace"],
+    ["Stopped", "Stopped"],
+  ];
+  assert.deepEqual([begins(unready, stopped), begins(unready, paused)], [true, true]);
+  assert.deepEqual([begins(paused, stopped), begins(unready, unready)], [false, false]);
 });

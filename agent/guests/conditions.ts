@@ -1,5 +1,12 @@
 /** What the agent of a guest's node says of it in conditions. Pure. */
-import { type Finding, findCondition, type Guest, type GuestState, type GuestStatus } from "../../crds/index.ts";
+import {
+  type Finding,
+  findCondition,
+  type Guest,
+  type GuestState,
+  type GuestStatus,
+  isHalted,
+} from "../../crds/index.ts";
 import type { GuestFault } from "./driver.ts";
 import type { Health } from "./health.ts";
 import { CRASH_LOOP, ENABLED, UNIT_ENABLED, UNIT_FAILED, UNIT_IS_ALIAS } from "./unit-faults.ts";
@@ -29,6 +36,13 @@ export function newFault(guest: Guest, { conditions }: GuestStatus): GuestFault 
   return message.includes(ENABLED) && !before?.message.includes(ENABLED)
     ? { reason: UNIT_ENABLED, message }
     : undefined;
+}
+
+/** The age of copies counts until a halt, so it is a transition also for a guest that was not Ready before. */
+export function beginsHalt(guest: Guest, state: GuestStatus["state"], { type, reason }: Finding): boolean {
+  return (
+    type === "Ready" && isHalted(state, reason) && !isHalted(guest.status?.state, findCondition(guest, type)?.reason)
+  );
 }
 
 export function guestFindings(guest: Guest, facts: GuestFacts): Finding[] {

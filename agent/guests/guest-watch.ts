@@ -17,7 +17,7 @@ import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClien
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { guestFindings, newFault } from "./conditions.ts";
+import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
 import type { Guests } from "./guests.ts";
 import type { GuestHealth } from "./health.ts";
@@ -323,7 +323,7 @@ export class GuestWatch {
       ...(hardware === undefined ? {} : { hardware }),
       ...addresses,
       conditions: guestFindings(guest, facts).map((each) =>
-        conditionOf(each, guest.status?.conditions, generation, wall),
+        conditionOf(each, beginsHalt(guest, state, each) ? [] : guest.status?.conditions, generation, wall),
       ),
     };
   }

@@ -60,11 +60,23 @@ test("a healthy pool whose listing fails has not failed, but nothing starts from
 
 test("a pool that hangs holds up no reader, and has failed after a minute", async () => {
   const { clock, sight, read } = pool({ health: () => new Promise(() => {}) });
-  const failureTime = rfc3339(clock.wallMs());
   const reading = read();
   await clock.advance(59_000);
   await reading;
   assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
   await clock.advance(1_000);
-  assert.deepEqual(sight.report, { name: "tank", state: "Suspended", failureTime });
+  assert.deepEqual(sight.report, { name: "tank", state: "Suspended" });
+});
+
+test("the time of a failure is since when the pool has answered with its present state", async () => {
+  let state = "Missing";
+  const { clock, sight, read } = pool({ health: async () => state });
+  await read();
+  await clock.advance(3_600_000);
+  state = "Suspended";
+  const failureTime = rfc3339(clock.wallMs());
+  await read();
+  await clock.advance(10_000);
+  await read();
+  assert.deepEqual(sight.report, { name: "tank", state, failureTime });
 });

@@ -25,8 +25,9 @@ export class StorageSight {
   #areBranchesStale = true;
   #isListed = true;
   #found: StorageState | undefined;
-  /** `since`: on the clock's elapsedMs. */
-  #unwell: { readonly since: number; readonly failureTime: string } | undefined;
+  #unwellSince: number | undefined;
+  /** Since when the storage itself has answered with this state. A check that fails or hangs does not show that guests cannot write. */
+  #answer: { readonly state: StorageState; readonly time: string } | undefined;
   #checkedAt = -Infinity;
   #listedAt = -Infinity;
   #reading: Promise<void> | undefined;
@@ -43,13 +44,13 @@ export class StorageSight {
 
   /** As it is reported. */
   get state(): StorageState {
-    const hasFailed = this.#clock.elapsedMs() - (this.#unwell?.since ?? Infinity) >= FAILS_AFTER_MS;
+    const hasFailed = this.#clock.elapsedMs() - (this.#unwellSince ?? Infinity) >= FAILS_AFTER_MS;
     return hasFailed ? (this.#found ?? "Suspended") : "Available";
   }
 
   get report(): StorageReport {
     const { state } = this;
-    const failureTime = state === "Available" ? undefined : this.#unwell?.failureTime;
+    const failureTime = state !== "Available" && this.#answer?.state === state ? this.#answer.time : undefined;
     return { name: this.#name, state, ...(failureTime !== undefined && { failureTime }) };
   }
 
@@ -81,6 +82,7 @@ export class StorageSight {
     };
     const hung = this.#clock.sleep(HANGS_AFTER_MS, over.signal).then(
       () => {
+        this.#answer = undefined;
         this.#isFound("Suspended", began);
         over.abort();
       },
@@ -97,6 +99,7 @@ export class StorageSight {
     try {
       const state = checksHealth ? ((await driver.health?.()) ?? "Available") : (this.#found ?? "Available");
       if (checksHealth) this.#checkedAt = began;
+      if (checksHealth && this.#answer?.state !== state) this.#answer = { state, time: rfc3339(this.#clock.wallMs()) };
       if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);
       try {
         if (stale === "All" || stale.size > 0) await this.#list(driver, stale);
@@ -109,6 +112,7 @@ export class StorageSight {
       if (stale === "All") this.#listedAt = began;
       this.#isFound(state, began);
     } catch (error) {
+      this.#answer = undefined;
       this.#checkedAt = began;
       this.#isFound(classify(error).reason === "StorageMissing" ? "Missing" : "Suspended", began);
     }
@@ -133,8 +137,7 @@ export class StorageSight {
 
   #isFound(state: StorageState, since: number): void {
     this.#found = state;
-    const failureTime = rfc3339(this.#clock.wallMs() - (this.#clock.elapsedMs() - since));
-    this.#unwell = state === "Available" ? undefined : (this.#unwell ?? { since, failureTime });
+    this.#unwellSince = state === "Available" ? undefined : (this.#unwellSince ?? since);
   }
 }
 

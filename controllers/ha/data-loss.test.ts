@@ -67,23 +67,24 @@ describe("a guest on a failed storage", () => {
     const guest = {
       metadata: { name: "web1" },
       spec: { volumes: storages.map(({ name }) => ({ name, storageName: name })) },
-      status: { lastNodeName: "n1", conditions: [{ type: "Ready", ...ready }] },
+      status: { lastNodeName: "n1", startTime: time(10), conditions: [{ type: "Ready", ...ready }] },
     };
     const inventories = [{ metadata: { name: "n1" }, status: { storages } }];
     const places = { cluster, inventories, nodes, memberUntil: () => at(55), wallMs: at(55) };
     return dataOf(web1({ limit: 60 }).resource, guest, [], places).oldestData;
   };
-  const downSince = (minute) => ({ status: "False", lastTransitionTime: time(minute) });
+  const downSince = (minute, reason = "NoSpace") => ({ status: "False", reason, lastTransitionTime: time(minute) });
 
   it("loses no writes after all its storages were suspended, or after it ceased to work", () => {
     assert.equal(oldest(["Suspended"]), at(49));
     assert.equal(oldest(["Full"], downSince(52)), at(51));
-    assert.equal(oldest(["Missing", "Available"], downSince(20)), at(49));
+    assert.equal(oldest(["Missing", "Available"], downSince(51, "IOError")), at(50));
   });
 
   it("may still write otherwise", () => {
     for (const states of [["Full"], ["Missing"], ["Suspended", "Available"]]) assert.equal(oldest(states), at(54));
     assert.equal(oldest(["Available"], downSince(20)), at(54));
+    assert.equal(oldest(["Missing"], downSince(20, "ProbeFailed")), at(54));
   });
 });
 

@@ -7,6 +7,7 @@ import {
   type Guest,
   type GuestVolume,
   type HAResource,
+  isHalted,
   type ReplicationJob,
   UNKNOWN_TIME,
 } from "../../crds/index.ts";
@@ -57,13 +58,13 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
   const { storages = [] } =
     inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
   const used = (guest.spec.volumes ?? []).map(({ storageName }) => storages.find(({ name }) => name === storageName));
-  const failures = used.flatMap((storage) =>
-    storage?.failureTime === undefined ? [] : Date.parse(storage.failureTime),
-  );
-  if (failures.length === 0) return undefined;
-  if (used.every((storage) => storage?.state === "Suspended")) return Math.max(...failures);
+  if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
-  return ready?.status === "False" ? Math.max(Math.min(...failures), Date.parse(ready.lastTransitionTime)) : undefined;
+  const since = Date.parse(ready?.lastTransitionTime ?? "");
+  // A start may be newer than the state.
+  if (isHalted(guest.status?.state, ready?.reason) && since >= Date.parse(guest.status?.startTime ?? "")) return since;
+  const suspended = used.map((storage) => Date.parse((storage?.state === "Suspended" && storage.failureTime) || ""));
+  return Math.max(...suspended) || undefined;
 }
 
 /**
