@@ -4174,7 +4174,7 @@ export interface StorageReport {
    */
   state: StorageState;
   /**
-   * When the agent first found it not Available. Absent while it is reported as Available.
+   * Since when each check has found this state. Absent while it is Available, and if the check fails or hangs.
    */
   failureTime?: string;
 }

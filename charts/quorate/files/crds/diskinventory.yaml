@@ -106,7 +106,7 @@ spec:
                       failureTime:
                         type: string
                         format: date-time
-                        description: When the agent first found it not Available. Absent while it is reported as Available.
+                        description: Since when each check has found this state. Absent while it is Available, and if the check fails or hangs.
                 disks:
                   type: array
                   maxItems: 4096
