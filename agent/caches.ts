@@ -76,6 +76,14 @@ export class NodeCaches {
     await Promise.all(this.#all.map((each) => each.stop()));
   }
 
+  /** Calls back when the Cluster, its configuration, a Guest or a job has changed. @returns what ends that */
+  subscribe(onChange: () => void): () => void {
+    const ends = [this.#clusters, this.#config, this.#guests, this.#jobs].map((cache) => cache.subscribe(onChange));
+    return () => {
+      for (const end of ends) end();
+    };
+  }
+
   /** The caches that admission needs: it must know how stale they are. */
   get admission(): { readonly nodes: WatchCache<ClusterNode>; readonly guests: WatchCache<Guest> } {
     return { nodes: this.#nodes, guests: this.#guests };

@@ -104,6 +104,7 @@ export class NodeAgent {
       loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
     return [
       this.#parts.consoles?.run(signal) ?? Promise.resolve(),
+      this.#parts.snapshots?.run(signal) ?? Promise.resolve(),
       every(SLEEP_MS, "sleep", () => sleep.look()),
       every(TICK_MS, "shutdown", async () => {
         await shutdown.look(this.#lrm?.ended === true);

@@ -3,6 +3,7 @@ import { NodeCaches } from "./caches.ts";
 import { Seeds } from "./cloud-init/index.ts";
 import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
 import { CorosyncSight } from "./corosync/index.ts";
+import { watchDrills } from "./drills/index.ts";
 import { Fencing } from "./fencing/index.ts";
 import {
   type GuestDriver,
@@ -26,8 +27,9 @@ import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
 import { RecoveryPoints } from "./recovery-points/index.ts";
-import { NodeReplication, type NodeReplicationOptions } from "./replication/index.ts";
+import { NodeReplication, type NodeReplicationOptions, SourceTurns } from "./replication/index.ts";
 import { ShutdownWatch } from "./shutdown/index.ts";
+import { nodeSnapshots } from "./snapshots/index.ts";
 import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages } from "./storage/index.ts";
 import { KeeperCare } from "./watchdog/index.ts";
@@ -53,6 +55,7 @@ export interface GuestParts {
   readonly media: Pick<GuestMedia, "close" | "look">;
   readonly health: Pick<GuestHealth, "check">;
   readonly consoles?: Pick<ConsoleSessions, "run">;
+  readonly snapshots?: { run(signal: AbortSignal): Promise<void> };
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
@@ -157,6 +160,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
     isAtRest: (guest) => owner.isAtRest(guest),
     report: () => inventory.flush(),
   });
+  const snapshots = snapshotParts(options, { caches, storages, drivers, guests, replication }, () => owner);
   const owner: GuestOwner = new GuestOwner({
     ...{ clock, log, host, node, namespace, drivers, memory, storages, inventory },
     holds: (guest, changes) => guests.holds(guest, changes),
@@ -165,6 +169,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
       return guest === undefined ? undefined : guests.latest(guest);
     },
     media: (guest, signal) => media.of(guest, signal),
+    requireDisks: (guest) => snapshots.sources.requireDisks(guest),
     onOutcome: (name, error) => health.startEnded(name, error),
     isAdopted: () => caches.continues(),
     twinsOf: (name) => caches.twinsOf(name),
@@ -176,22 +181,10 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   });
   const sleep = sleepWatch(given, parts, drivers);
   // Branches are made when a copy is received, and when a guest starts from copies.
-  const news = () => [replication.branchesKept, guests.here()];
+  const news = () => [replication.branchesKept, snapshots.sets.restores, guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  return {
-    ...others,
-    storages,
-    drivers,
-    media,
-    health,
-    load,
-    guests,
-    replication,
-    owner,
-    inventory,
-    recoveryPoints,
-    sleep,
-  };
+  const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, sleep };
+  return { ...others, storages, drivers, media, ...made };
 }
 
 function sleepWatch(
@@ -206,6 +199,23 @@ function sleepWatch(
     hold: new GuestHold(host, namespace),
     units: () => drivers.runningUnits(namespace, processes()),
   });
+}
+
+function snapshotParts(
+  options: NodeAgentOptions,
+  given: { caches: NodeCaches; storages: Storages; drivers: Guests; guests: GuestWatch; replication: NodeReplication },
+  owner: () => GuestOwner,
+) {
+  const snapshots = nodeSnapshots({
+    ...{ ...options, ...given },
+    turns: (vmid) => SourceTurns.of(options.host, vmid),
+    claim: (name, of) => given.replication.claimForSet(name, of),
+    owner,
+  });
+  const run = async (signal: AbortSignal) => {
+    await Promise.all([snapshots.run(signal), watchDrills({ ...options, ...given }, signal)]);
+  };
+  return { ...snapshots, run };
 }
 
 function membershipParts(

@@ -4,6 +4,7 @@ import type { Logger } from "../lib/log.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
+import { drillsController, showDrills } from "./drills/index.ts";
 import { guestsController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
@@ -13,6 +14,7 @@ import { qdeviceController } from "./qdevice/index.ts";
 import { replicationController, showCopies } from "./replication/index.ts";
 import { resilienceController } from "./resilience/index.ts";
 import { aborted, ClusterCaches, type Leadership, runController } from "./runtime/index.ts";
+import { snapshotsController } from "./snapshots/index.ts";
 import { storagesController } from "./storages/index.ts";
 
 export interface ControllersOptions {
@@ -45,6 +47,7 @@ export type ControllerName =
   | "storages"
   | "resilience"
   | "console"
+  | "snapshots"
   | "images";
 
 const ALL: readonly ControllerName[] = [
@@ -57,6 +60,7 @@ const ALL: readonly ControllerName[] = [
   "storages",
   "resilience",
   "console",
+  "snapshots",
   "images",
 ];
 
@@ -111,6 +115,9 @@ export class Controllers {
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
+      ...(only.includes("snapshots")
+        ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
+        : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
       ...(only.includes("ha") ? [runController(unattendedController(), parts)] : []),
       ...(only.includes("certificates")
@@ -122,11 +129,13 @@ export class Controllers {
         : []),
     ]);
     const hidePolicies = showPolicies(this.#caches);
+    const hideDrills = showDrills(() => this.#caches.failoverTests.list());
     try {
       await (only.includes("ha") ? this.#crm.lead(leadership) : aborted(signal));
     } finally {
       hideCopies();
       hidePolicies();
+      hideDrills();
       await Promise.all(running.map((each) => each.stop()));
     }
   }

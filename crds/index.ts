@@ -8,8 +8,10 @@ import type {
   ClusterNode,
   ConsoleSession,
   DiskInventory,
+  FailoverTest,
   Guest,
   GuestImage,
+  GuestSnapshot,
   HAGroup,
   HAPolicy,
   HAResource,
@@ -18,6 +20,7 @@ import type {
   RecoveryPoint,
   ReplicationJob,
   ReplicationPolicy,
+  SnapshotPolicy,
 } from "./types.ts";
 
 export { ADOPT_ANNOTATION, ADOPTED, beginAnew, decidedOf, isAdopted } from "./adoption.ts";
@@ -122,7 +125,18 @@ export {
   type Selectable,
 } from "./resolved-rules.ts";
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "./resource.ts";
+export { type KeepRules, retained } from "./retention.ts";
 export { isSelected, type Selector } from "./selector.ts";
+export {
+  CONSOLE_PRINTED,
+  CONSOLE_TEXT_ANNOTATION,
+  cloneSpec,
+  DATA_REMOVED,
+  DATA_UNWANTED,
+  DRILL_LABEL,
+  definitionOf,
+  FOUND_ANNOTATION,
+} from "./snapshots.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./the-cluster.ts";
 export * from "./types.ts";
@@ -147,6 +161,9 @@ export const REPLICATION_POLICIES: ResourceType<ReplicationPolicy> = namespaced(
 );
 export const RECOVERY_POINTS: ResourceType<RecoveryPoint> = namespaced("RecoveryPoint", "recoverypoints");
 export const DISK_INVENTORIES: ResourceType<DiskInventory> = namespaced("DiskInventory", "diskinventories");
+export const GUEST_SNAPSHOTS: ResourceType<GuestSnapshot> = namespaced("GuestSnapshot", "guestsnapshots");
+export const SNAPSHOT_POLICIES: ResourceType<SnapshotPolicy> = namespaced("SnapshotPolicy", "snapshotpolicies");
+export const FAILOVER_TESTS: ResourceType<FailoverTest> = namespaced("FailoverTest", "failovertests");
 export const HA_POLICIES: ResourceType<HAPolicy> = namespaced("HAPolicy", "hapolicies");
 export const MIGRATIONS: ResourceType<Migration> = namespaced("Migration", "migrations");
 export const CONSOLE_SESSIONS: ResourceType<ConsoleSession> = namespaced("ConsoleSession", "consolesessions");

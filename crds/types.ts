@@ -2027,6 +2027,11 @@ export interface GuestSpec {
    */
   runStrategy?: RunStrategy;
   /**
+   * Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
+   * Without effect once the guest has run. Default: none.
+   */
+  source?: GuestSource;
+  /**
    * Start the guest once after each boot of its node, when that is quorate. Default false. Without effect on a guest
    * that has an HAResource, or the runStrategy Always or Halted.
    */
@@ -2075,6 +2080,21 @@ export interface GuestSpec {
  */
 export type RunStrategy = "Always" | "Halted" | "Manual";
 export const RunStrategy = ["Always", "Halted", "Manual"] as const;
+
+/**
+ * Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
+ * Without effect once the guest has run. Default: none.
+ */
+export interface GuestSource {
+  /**
+   * A GuestSnapshot that is on the guest's node (see initialNodeName). No default.
+   */
+  snapshotName?: string;
+  /**
+   * A Guest whose newest replicated copy is on the guest's node. No default.
+   */
+  copyOf?: string;
+}
 
 /**
  * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
@@ -2525,6 +2545,10 @@ export interface GuestStatus {
    */
   run?: GuestRun;
   /**
+   * How far the first disks from spec.source are. Written by the agent of the guest's node.
+   */
+  source?: GuestSourceStatus;
+  /**
    * What holds it at the moment and blocks start, stop and move, for example Snapshot, Backup, Migrate.
    */
   lock?: string;
@@ -2766,6 +2790,34 @@ export interface GuestRun {
    */
   startTime?: string;
 }
+
+/**
+ * How far the first disks from spec.source are. Written by the agent of the guest's node.
+ */
+export interface GuestSourceStatus {
+  /**
+   * The guest starts only when they are Filled. A failure is tried again.
+   */
+  state: GuestSourceState;
+  /**
+   * Why the last try failed, one CamelCase word.
+   */
+  reason?: string;
+  /**
+   * Why, and what to do.
+   */
+  message?: string;
+  /**
+   * When the snapshot or copy was taken.
+   */
+  dataTime?: string;
+}
+
+/**
+ * The guest starts only when they are Filled. A failure is tried again.
+ */
+export type GuestSourceState = "Filling" | "Filled" | "Failed";
+export const GuestSourceState = ["Filling", "Filled", "Failed"] as const;
 
 /**
  * One volume.
@@ -4238,6 +4290,420 @@ export interface DiskReport {
  */
 export type DiskRole = "Own" | "Copy" | "Incomplete" | "Branch" | "Missing";
 export const DiskRole = ["Own", "Copy", "Incomplete", "Branch", "Missing"] as const;
+
+/**
+ * A snapshot of a guest's disks, UEFI variables, TPM state and definition. It is replicated with the guest. Deleting
+ * the object destroys the snapshot, unless its namespace, Cluster or Guest is deleted too. The agent recreates the
+ * object of a snapshot that has none.
+ */
+export interface GuestSnapshot {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "GuestSnapshot";
+  /**
+   * Whose snapshot it is.
+   */
+  spec: GuestSnapshotSpec;
+  /**
+   * What was taken, and where it is. Written by the controllers and by the agent of the guest's node.
+   */
+  status?: GuestSnapshotStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Whose snapshot it is.
+ */
+export interface GuestSnapshotSpec {
+  /**
+   * The Guest. Cannot change.
+   */
+  guestName: string;
+  /**
+   * A note for people. Default: none.
+   */
+  description?: string;
+  /**
+   * Raise it to restore the disks of the stopped guest once; status.restore has the answer. The value with which the
+   * object is created restores nothing. Default 0.
+   */
+  restoreRequest?: number;
+}
+
+/**
+ * What was taken, and where it is. Written by the controllers and by the agent of the guest's node.
+ */
+export interface GuestSnapshotStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * The guest's node, whose agent takes, restores and destroys the snapshot.
+   */
+  nodeName?: string;
+  /**
+   * Its name on the storages.
+   */
+  snapshotName?: string;
+  /**
+   * When it was taken.
+   */
+  creationTime?: string;
+  /**
+   * Frozen: the guest's agent had flushed and frozen its file systems. Crash: the disks are as after a power cut.
+   * Stopped: the guest did not run. Absent: not known.
+   */
+  consistency?: SnapshotConsistency;
+  /**
+   * The volumes in it.
+   */
+  volumes?: SnapshotVolume[];
+  /**
+   * The Guest's spec when it was taken.
+   */
+  definition?: {};
+  /**
+   * The nodes that have it: the guest's node, and the targets of its ReplicationJobs that it has reached.
+   */
+  nodeNames?: string[];
+  /**
+   * The last restore.
+   */
+  restore?: SnapshotRestore;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (it can be restored), Replicated (the targets of
+   * all ReplicationJobs have it), DataUnwanted (the controllers allow agents to destroy it), DataRemoved.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * One volume.
+ */
+export interface SnapshotVolume {
+  /**
+   * Name of the volume.
+   */
+  name: string;
+  /**
+   * The storage that it is on.
+   */
+  storageName: string;
+}
+
+/**
+ * The last restore.
+ */
+export interface SnapshotRestore {
+  /**
+   * The spec.restoreRequest that this answers.
+   */
+  request: number;
+  /**
+   * Running: the guest cannot start until it has ended. Failed: no disk was changed.
+   */
+  state: SnapshotRestoreState;
+  /**
+   * What happened, and what to do.
+   */
+  message?: string;
+}
+
+/**
+ * Running: the guest cannot start until it has ended. Failed: no disk was changed.
+ */
+export type SnapshotRestoreState = "Running" | "Succeeded" | "Failed";
+export const SnapshotRestoreState = ["Running", "Succeeded", "Failed"] as const;
+
+/**
+ * Takes GuestSnapshots of all guests with certain labels by a schedule, and deletes the old ones. Its snapshots have
+ * the label quorate.dev/policy; remove that to keep one for good. They stay when the policy is deleted.
+ */
+export interface SnapshotPolicy {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "SnapshotPolicy";
+  /**
+   * Which guests, when, and how many snapshots stay.
+   */
+  spec: SnapshotPolicySpec;
+  /**
+   * Written by the controllers.
+   */
+  status?: SnapshotPolicyStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Which guests, when, and how many snapshots stay.
+ */
+export interface SnapshotPolicySpec {
+  /**
+   * Labels of the Guests that it is for. {} selects all of the namespace.
+   */
+  guestSelector: LabelSelector;
+  /**
+   * When snapshots are taken, in the format of a ReplicationJob, for example hourly, 02:00 or monthly.
+   */
+  schedule: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * Take and delete no snapshots. Default false.
+   */
+  suspend: boolean;
+  /**
+   * Which snapshots of each guest stay. What any rule keeps stays, and so does the newest.
+   */
+  retention: SnapshotRetention;
+}
+
+/**
+ * Which snapshots of each guest stay. What any rule keeps stays, and so does the newest.
+ */
+export interface SnapshotRetention {
+  /**
+   * The newest so many. Default 0.
+   */
+  last?: number;
+  /**
+   * The newest of each of so many hours that have one. Default 0.
+   */
+  hourly?: number;
+  /**
+   * The newest of each of so many days that have one. Default 0.
+   */
+  daily?: number;
+  /**
+   * The newest of each of so many weeks that have one. Default 0.
+   */
+  weekly?: number;
+  /**
+   * The newest of each of so many months that have one. Default 0.
+   */
+  monthly?: number;
+  /**
+   * The newest of each of so many years that have one. Default 0.
+   */
+  yearly?: number;
+}
+
+/**
+ * Written by the controllers.
+ */
+export interface SnapshotPolicyStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Guests that it selects, without those that have no disks yet.
+   */
+  guests?: number;
+  /**
+   * When it asked for snapshots last.
+   */
+  lastScheduleTime?: string;
+  /**
+   * When it does so next.
+   */
+  nextScheduleTime?: string;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (the schedule is valid, and no snapshot has
+   * failed).
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * A drill. It starts a clone of a machine's newest copy, waits until that is ready, records the result, and removes
+ * the clone. The real guest is not touched.
+ */
+export interface FailoverTest {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "FailoverTest";
+  /**
+   * What is tested, how, and when.
+   */
+  spec: FailoverTestSpec;
+  /**
+   * The present and the last drill. Written by the controllers.
+   */
+  status?: FailoverTestStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * What is tested, how, and when.
+ */
+export interface FailoverTestSpec {
+  /**
+   * The Guest, a machine.
+   */
+  guestName: string;
+  /**
+   * The node on which the clone runs. Default: the one with the newest copy.
+   */
+  nodeName?: string;
+  /**
+   * A bridge of the host for the clone's interfaces, cut off from the guest's real networks. Default: none, the clone
+   * has no network.
+   */
+  bridge?: string;
+  /**
+   * When the clone counts as ready.
+   */
+  readiness: DrillReadiness;
+  /**
+   * The drill fails if the clone is not ready after so long, with the time to make its disks. Default 600.
+   */
+  timeoutSeconds: number;
+  /**
+   * When drills run, in the format of a ReplicationJob, for example sun 04:00 or monthly. Default: none, one runs when
+   * the object is created.
+   */
+  schedule?: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * Any new value starts a drill at once, for example the present time. Default: none.
+   */
+  runNow?: string;
+  /**
+   * With a schedule, the condition Fresh is False when no drill has passed for so long. Default 35.
+   */
+  maxAgeDays: number;
+}
+
+/**
+ * When the clone counts as ready.
+ */
+export interface DrillReadiness {
+  /**
+   * Console: the serial console has printed the text. GuestAgent: the QEMU guest agent answers. TCP: the host can
+   * connect to the port.
+   */
+  type: DrillReadinessType;
+  /**
+   * What the console prints, such as the login prompt. No default.
+   */
+  text?: string;
+  /**
+   * The TCP port. No default.
+   */
+  port?: number;
+  /**
+   * The clone's IP address on the test bridge. Default: the first that its guest agent reports.
+   */
+  address?: string;
+}
+
+/**
+ * Console: the serial console has printed the text. GuestAgent: the QEMU guest agent answers. TCP: the host can
+ * connect to the port.
+ */
+export type DrillReadinessType = "Console" | "GuestAgent" | "TCP";
+export const DrillReadinessType = ["Console", "GuestAgent", "TCP"] as const;
+
+/**
+ * The present and the last drill. Written by the controllers.
+ */
+export interface FailoverTestStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * The spec.runNow for which a drill has begun.
+   */
+  observedRunNow?: string;
+  /**
+   * When the next drill is due.
+   */
+  nextScheduleTime?: string;
+  /**
+   * When a drill passed last.
+   */
+  lastSuccessTime?: string;
+  /**
+   * The vmid that its clones use, so that drills use up no others.
+   */
+  cloneVmid?: number;
+  /**
+   * The drill that runs.
+   */
+  current?: RunningDrill;
+  /**
+   * The last drill that has ended.
+   */
+  lastRun?: EndedDrill;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (the last drill passed), Fresh (one has passed
+   * within maxAgeDays).
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * The drill that runs.
+ */
+export interface RunningDrill {
+  /**
+   * When it began.
+   */
+  startTime: string;
+  /**
+   * The Guest that is its clone.
+   */
+  cloneName: string;
+  /**
+   * The node that was chosen for it.
+   */
+  nodeName?: string;
+}
+
+/**
+ * The last drill that has ended.
+ */
+export interface EndedDrill {
+  /**
+   * When it began.
+   */
+  startTime: string;
+  /**
+   * Whether the clone became ready.
+   */
+  outcome: DrillOutcome;
+  /**
+   * Why, one CamelCase word.
+   */
+  reason: string;
+  /**
+   * Why, and what to do.
+   */
+  message: string;
+  /**
+   * Where the clone ran.
+   */
+  nodeName?: string;
+  /**
+   * From its beginning until the clone was ready, or until it failed.
+   */
+  seconds: number;
+  /**
+   * Age of the copy when the drill began.
+   */
+  dataAgeSeconds?: number;
+}
+
+/**
+ * Whether the clone became ready.
+ */
+export type DrillOutcome = "Passed" | "Failed";
+export const DrillOutcome = ["Passed", "Failed"] as const;
 
 /**
  * Puts all guests with certain labels under HA: it makes and owns an HAResource for each. HAResources that were made

@@ -12,6 +12,7 @@ import {
   UNSELECTED_ANNOTATION,
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
+import { CONSOLE_TEXT_ANNOTATION, DRILL_LABEL } from "./snapshots.ts";
 
 /** Field managers of the controllers. A controller has several when a late write of one part must not undo a write of another. */
 export const MANAGERS = {
@@ -25,6 +26,8 @@ export const MANAGERS = {
   images: "quorate-images",
   cloudInit: "quorate-cloud-init",
   console: "quorate-console",
+  snapshots: "quorate-snapshots",
+  drills: "quorate-drills",
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
@@ -74,6 +77,8 @@ const POLICY_MARKS = [
   annotation(POLICY_SETTINGS_ANNOTATION),
   "metadata.ownerReferences",
 ];
+const SNAPSHOTS = { manager: MANAGERS.snapshots, who: "snapshots controller" };
+const DRILLS = { manager: MANAGERS.drills, who: "drills controller, of its clones" };
 const CRM = { manager: MANAGERS.ha, who: "CRM" };
 const OWN_AGENT = { manager: AGENT, who: "the agent of that host" };
 const GUEST_AGENT = { manager: AGENT, who: "the agent of the host that the guest is bound to" };
@@ -220,6 +225,35 @@ export const WRITERS: readonly Writer[] = [
     deletes: true,
   },
   { kind: "DiskInventory", ...OWN_AGENT, owns: ["status"], creates: true },
+  {
+    kind: "GuestSnapshot",
+    ...SNAPSHOTS,
+    owns: [
+      "metadata.finalizers",
+      `metadata.labels[${POLICY_LABEL}]`,
+      "spec.guestName",
+      ...status("nodeName"),
+      ...conditions("DataUnwanted"),
+    ],
+    sets: conditions("Ready"),
+    creates: true,
+    deletes: true,
+  },
+  { kind: "GuestSnapshot", ...GUEST_AGENT, owns: ["status"], creates: true },
+  { kind: "SnapshotPolicy", ...SNAPSHOTS, owns: ["status"] },
+  { kind: "FailoverTest", ...DRILLS, who: "drills controller", owns: ["status"] },
+  {
+    kind: "Guest",
+    ...DRILLS,
+    owns: [
+      `metadata.labels[${DRILL_LABEL}]`,
+      annotation(CONSOLE_TEXT_ANNOTATION),
+      annotation(REQUEST_ANNOTATION),
+      "spec",
+    ],
+    creates: true,
+    deletes: true,
+  },
   { kind: "Migration", ...CRM, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", ...OWN_AGENT, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", manager: MANAGERS.console, who: "console controller", owns: [], deletes: true },

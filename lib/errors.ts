@@ -65,6 +65,7 @@ const REASONS = {
     "NoFenceRecord",
     "NoMountpoint",
     "NotPromoted",
+    "NotRestored",
     "NotStopped",
     "NoSuchFile",
     "NoSuchHost",

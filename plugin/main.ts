@@ -21,6 +21,7 @@ import { rotateKey } from "./rotate-key.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "./selection.ts";
 import { setDisarm, setMaintenance, waitForArmed } from "./settings.ts";
 import { addSimulating } from "./simulate.ts";
+import { addSnapshots } from "./snapshots/index.ts";
 import { addStarting } from "./start-stop.ts";
 import { addUpgrade } from "./upgrade.ts";
 import { addViews } from "./view-commands.ts";
@@ -70,6 +71,7 @@ function program(): Command {
     addReplication,
     addRecoveryPoints,
     addDisks,
+    addSnapshots,
     addUpgrade,
     addConsoles,
     addImages,

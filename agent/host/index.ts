@@ -34,3 +34,4 @@ export {
   unitState,
 } from "./systemd.ts";
 export { connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
+export { writeDifferences } from "./write-differences.ts";

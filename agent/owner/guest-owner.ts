@@ -32,6 +32,8 @@ export interface GuestOwnerOptions extends StartDisksOptions {
   readonly inventory?: Holdings;
   /** See `GuestWatch.holds`. */
   readonly holds?: (guest: Guest, changes: boolean) => Promise<number | undefined>;
+  /** @throws StartRefused while the guest's disks are being filled or restored */
+  readonly requireDisks?: (guest: Guest) => Promise<void>;
   /** The guest's CDs and seed disk [none]. @throws StartRefused while one is not ready */
   readonly media?: (guest: Guest, signal: AbortSignal) => Promise<Media>;
   /** A start has ended, with its error if it failed, or the guest was stopped. */
@@ -143,6 +145,7 @@ export class GuestOwner {
     if (await this.#runsHere(guestDefinition(guest, namespace))) return;
     this.#requireOwnVmid(name);
     const known = await memory.complete(guest, false);
+    await this.#options.requireDisks?.(known);
     const media = (await this.#options.media?.(known, signal)) ?? {};
     const storage = (of: string) => storages.of(of);
     await this.#options.abortReceives(vmidOf(guest));

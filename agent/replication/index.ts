@@ -2,5 +2,6 @@ export { NodeReplication, type NodeReplicationOptions } from "./node-replication
 export { newestCompleteSet } from "./planner.ts";
 export type { ReplicationParts, ReplicationRequest } from "./request.ts";
 export { replicate } from "./run.ts";
+export { SourceTurns } from "./source-turns.ts";
 export type { ReplicationTarget, VolumeStream } from "./target.ts";
 export type { Transport } from "./transport.ts";

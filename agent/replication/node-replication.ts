@@ -5,7 +5,7 @@ import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
-import type { Storages } from "../storage/index.ts";
+import type { SetOwner, Storages } from "../storage/index.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
@@ -83,11 +83,19 @@ export class NodeReplication {
       storage: (name) => storages.of(name),
       parts: (target, guest) => this.#parts(target, guest),
       claims: this.#claims,
-      isLeaving: (name) => {
-        const { nodeName = node, targetNodeName = node } = caches.record(name) ?? {};
-        return nodeName !== node || targetNodeName !== node;
-      },
+      isLeaving: (name) => this.#isLeaving(name),
     });
+  }
+
+  #isLeaving(guest: string): boolean {
+    const { node, caches } = this.#options;
+    const { nodeName = node, targetNodeName = node } = caches.record(guest) ?? {};
+    return nodeName !== node || targetNodeName !== node;
+  }
+
+  /** `Claims.shared`, for a set that is no job's. One that is taken after the last run of a move would be left behind. */
+  claimForSet(guest: string, owner: SetOwner): (() => void) | undefined {
+    return this.#isLeaving(guest) ? undefined : this.#claims.shared(guest, `#${owner}`);
   }
 
   /** Starts the jobs that are due. */

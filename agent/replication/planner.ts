@@ -2,6 +2,7 @@ import type { ReplicationJobSpec } from "../../crds/index.ts";
 import {
   type Ability,
   isNeeded,
+  isOwnerId,
   type JobId,
   neededBy,
   type Others,
@@ -103,7 +104,7 @@ export function planVolume(
   // A first copy may take several runs. It has ended when a version of its own job has arrived.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
-  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : neededBy(source, others);
+  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : alwaysSent(source, others);
   if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
   if (target.versions.length === 0) {
     return conflict(
@@ -135,6 +136,12 @@ export function planVolume(
   }
   const via = wanted.filter(({ order }) => order > base.order);
   return { kind: "incremental", base, ...withResumed(via, source, target, base), beyond };
+}
+
+/** The bases of other nodes, and the complete snapshots of users, backups and mirrors. Oldest first. */
+function alwaysSent(source: VolumeState, others: Others): Version[] {
+  const owned = source.versions.filter(({ job, holds }) => isOwnerId(job) && holds > 0);
+  return inOrder([...new Set([...neededBy(source, others), ...owned])]);
 }
 
 /** The newest version of the target from which the source can send a difference. A version is better than its cursor. */
@@ -272,8 +279,9 @@ export function planCleanup(
   const onSource = new Set(source.versions.map((version) => version.id));
   const own = (version: Version) => version.job === job;
   const orphan = (version: Version) =>
-    isAnotherJobs(version, job) && jobs !== undefined && !jobs.includes(version.job ?? "");
-  const stale = (version: Version) => jobs !== undefined && isAnotherJobs(version, job) && !onSource.has(version.id);
+    isAnotherJobs(version, job) && !isOwnerId(version.job) && jobs?.includes(version.job ?? "") === false;
+  const stale = (version: Version) =>
+    (jobs !== undefined || isOwnerId(version.job)) && isAnotherJobs(version, job) && !onSource.has(version.id);
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);

@@ -221,10 +221,19 @@ class Run {
     const { job, sparesGuest } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
-    const { quiesce } = this.#parts;
+    const { host, quiesce } = this.#parts;
     const inspect = () => this.#inspect();
-    const signal = this.#signal;
-    const held = await takeSet({ owner: job, name, volumes, inspect, quiesce, stamp, sparesGuest, signal });
+    const held = await takeSet({
+      host,
+      owner: job,
+      name,
+      volumes,
+      inspect,
+      quiesce,
+      stamp,
+      sparesGuest,
+      signal: this.#signal,
+    });
     this.#consistency = held.consistency;
     if (held.note !== undefined) this.#log.add(held.note);
     this.#log.add(`snapshot ${name} of ${volumes.length} volume(s)`);

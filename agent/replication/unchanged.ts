@@ -1,5 +1,11 @@
 /** A run that has nothing to send. */
-import type { GuestVolume, ReplicationStorage, Stamp, VolumeState } from "../storage/index.ts";
+import {
+  type GuestVolume,
+  isOwnerId,
+  type ReplicationStorage,
+  type Stamp,
+  type VolumeState,
+} from "../storage/index.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 
 export interface Compared {
@@ -26,7 +32,9 @@ export async function confirmUnchanged(
     const last = copy?.versions.at(-1);
     // An agent that tells no stamps takes no confirmation.
     if (last?.stamp === undefined || last.name !== name || copy?.replicaOf !== job) return undefined;
-    if (disk?.versions.some(({ id }) => id === last.id) !== true) return undefined;
+    const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
+    // A snapshot of a user or a backup has to travel, even if nothing was written.
+    if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isOwnerId(newer.job))) return undefined;
     // The storage is asked even about a final copy: somebody may have started the guest by hand, which no run counts.
     if (last.stamp.run !== stamp.run || (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
     current.push({ ref, last });

@@ -2,10 +2,13 @@
 import type { SnapshotConsistency } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { LetGo } from "../guests/index.ts";
+import type { Host } from "../host/index.ts";
 import type { JobId, ReplicationStorage, Stamp, VolumeRef, VolumeState } from "../storage/index.ts";
+import { requireNoRestore } from "./restore-journal.ts";
 
 export interface SetOrder {
-  /** The replication job. */
+  readonly host: Host;
+  /** A replication job, or `ownerId`. */
   readonly owner: JobId;
   /** See `snapshotName`. */
   readonly name: string;
@@ -28,11 +31,12 @@ export interface Taken {
 
 /**
  * Quiesces the guest, snapshots its volumes and resumes it. The caller has the guest's turn for making versions.
- * Errors: `SnapshotsTooSlow` (the next try gets more time), `CannotPause`, and those of the storages.
+ * Errors: `Locked` during a restore, `SnapshotsTooSlow` (the next try gets more time), `CannotPause`, and those of the storages.
  */
 export async function takeSet(order: SetOrder): Promise<Taken> {
-  const { owner, name, volumes, signal } = order;
+  const { host, owner, name, volumes, signal } = order;
   if (volumes[0] === undefined) throw new QuorateError("NothingToReplicate", "the guest has no volume to snapshot");
+  await requireNoRestore(host, volumes[0].ref.vmid);
   const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
   signal?.throwIfAborted();

@@ -3,6 +3,7 @@ import type { StorageDriver } from "./driver.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
+import type { SnapshotAccess } from "./snapshot-access.ts";
 import type { Stamp } from "./stamp.ts";
 
 export interface StorageChange {
@@ -25,7 +26,7 @@ const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 
 const DRIVER: Effects<StorageDriver> = {
   ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
-  ...all(null, "name", "type", "shared", "replication", "branches"),
+  ...all(null, "name", "type", "shared", "replication", "branches", "snapshots"),
   ...all(null, "inspect", "list", "health", "requireGuest", "grow", "deactivate"),
 };
 const REPLICATION: Effects<ReplicationStorage> = {
@@ -41,6 +42,7 @@ const BRANCHES: Effects<KeptBranches> = {
   destroy: () => ({}),
   ...all(null, "list", "poolBytes", "open", "close"),
 };
+const SNAPSHOTS: Effects<SnapshotAccess> = { ...all(ofVolume, "restore", "link"), ...all(null, "open", "close") };
 
 export function withChanges(driver: StorageDriver, listener: (change: StorageChange) => void): StorageDriver {
   const tell = (change: Change) => listener({ storage: driver.name, ...change });
@@ -62,10 +64,11 @@ export function withChanges(driver: StorageDriver, listener: (change: StorageCha
       return { ...receiving, commit: (arrival) => receiving.commit(arrival).finally(() => arrived(arrival.stamp)) };
     },
   });
-  const { replication, branches } = driver;
+  const { replication, branches, snapshots } = driver;
   return {
     ...watch(driver, DRIVER),
     ...(replication && { replication: watchReplication(replication) }),
     ...(branches && { branches: watch(branches, BRANCHES) }),
+    ...(snapshots && { snapshots: watch(snapshots, SNAPSHOTS) }),
   };
 }

@@ -61,7 +61,9 @@ export async function requireFit(
 ): Promise<void> {
   requireSize(disk, sizeBytes);
   if (image === undefined) return;
-  const imageBytes = await fileSize(host, image);
+  const imageBytes = image.startsWith("/dev/zvol/")
+    ? Number((await host.run("blockdev", ["--getsize64", image], { timeoutMs: TIMEOUT_MS })).stdout)
+    : await fileSize(host, image);
   if (imageBytes === undefined) {
     throw new QuorateError(
       "ImageMissing",

@@ -2,6 +2,7 @@ import type { StorageState } from "../../crds/index.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
+import type { SnapshotAccess } from "./snapshot-access.ts";
 import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
 
@@ -70,6 +71,8 @@ export interface StorageDriver {
   readonly replication?: ReplicationStorage;
   /** Absent: what `replication` keeps is not shown as RecoveryPoints. */
   readonly branches?: KeptBranches;
+  /** Absent: its guests have no GuestSnapshots, clones and drills. */
+  readonly snapshots?: SnapshotAccess;
 
   /**
    * Makes the volume when there is none: sparse, of `sizeBytes`, filled from `image` (an absolute path on the host, raw)

@@ -21,12 +21,12 @@ export interface GuestVolume extends VolumeRef {
   readonly guest?: string;
 }
 
-/** A replication job's identity, `<vmid>-<id of its target node>`, unique in its cluster. 0: a move without a job. */
+/** A replication job's identity, `<vmid>-<id of its target node>`, unique in its cluster. 0: a move without a job. See also `ownerId`. */
 export type JobId = string;
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
-const JOB = /^([1-9][0-9]{0,8})-(0|[1-9][0-9]{0,3})$/;
-const SNAPSHOT = /^quorate-([1-9][0-9]{0,8}-(?:0|[1-9][0-9]{0,3}))-([0-9]{8}T[0-9]{6}Z)$/;
+const JOB = /^([1-9][0-9]{0,8})-(0|[1-9][0-9]{0,3}|user|backup|mirror)$/;
+const SNAPSHOT = /^quorate-([1-9][0-9]{0,8}-(?:0|[1-9][0-9]{0,3}|user|backup|mirror))-([0-9]{8}T[0-9]{6}Z)$/;
 const UID = /^[A-Za-z0-9]([-A-Za-z0-9]{0,62}[A-Za-z0-9])?$/;
 const VMID_MAX = 999_999_999;
 
@@ -115,6 +115,19 @@ export function checkedMaker(id: VolumeId, name: string): JobId {
 export function checkedPath(storage: string, path: string): string {
   if (/^\/[^\0\n]*[^/\0\n]$/.test(path) && !path.split("/").includes("..")) return path;
   throw new QuorateError("InvalidPath", `storage "${storage}": path ${JSON.stringify(path)} is not absolute`);
+}
+
+/** Who keeps snapshots, besides replication jobs. */
+export type SetOwner = "user" | "backup" | "mirror";
+
+/** An owner makes and holds versions as a job does, under this id. */
+export function ownerId(vmid: number, owner: SetOwner): JobId {
+  return `${vmid}-${owner}`;
+}
+
+/** Whether it is an `ownerId`. No run removes the versions of an owner from the guest's own disks. */
+export function isOwnerId(job: JobId | undefined): boolean {
+  return job !== undefined && /[a-z]$/.test(job);
 }
 
 /** The guest a job belongs to. */

@@ -26,6 +26,9 @@ annotations:
     - {kind: ReplicationPolicy, version: v1alpha1, name: replicationpolicies.quorate.dev, displayName: Replication policy, description: "Replicates all guests with certain labels"}
     - {kind: RecoveryPoint, version: v1alpha1, name: recoverypoints.quorate.dev, displayName: Recovery point, description: "Data that a failover left behind"}
     - {kind: DiskInventory, version: v1alpha1, name: diskinventories.quorate.dev, displayName: Disk inventory, description: "The disks and copies that one node holds"}
+    - {kind: GuestSnapshot, version: v1alpha1, name: guestsnapshots.quorate.dev, displayName: Guest snapshot, description: "A snapshot of a guest's disks and definition"}
+    - {kind: SnapshotPolicy, version: v1alpha1, name: snapshotpolicies.quorate.dev, displayName: Snapshot policy, description: "Takes snapshots of all guests with certain labels"}
+    - {kind: FailoverTest, version: v1alpha1, name: failovertests.quorate.dev, displayName: Failover test, description: "Boots a clone of a guest's copy or backup"}
     - {kind: HAPolicy, version: v1alpha1, name: hapolicies.quorate.dev, displayName: HA policy, description: "Puts all guests with certain labels under HA"}
     - {kind: Migration, version: v1alpha1, name: migrations.quorate.dev, displayName: Migration, description: "One move of a guest to another node"}
     - {kind: ConsoleSession, version: v1alpha1, name: consolesessions.quorate.dev, displayName: Console session, description: "One connection of a user to a console"}

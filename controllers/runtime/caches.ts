@@ -4,7 +4,9 @@ import {
   CLUSTERS,
   COROSYNC_CONFIG,
   DISK_INVENTORIES,
+  FAILOVER_TESTS,
   GUEST_IMAGES,
+  GUEST_SNAPSHOTS,
   GUESTS,
   HA_GROUPS,
   HA_POLICIES,
@@ -13,6 +15,7 @@ import {
   MIGRATIONS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
+  SNAPSHOT_POLICIES,
 } from "../../crds/index.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
@@ -52,6 +55,9 @@ export class ClusterCaches {
   readonly migrations;
   readonly replicationPolicies;
   readonly haPolicies;
+  readonly guestSnapshots;
+  readonly snapshotPolicies;
+  readonly failoverTests;
   /** The published corosync configurations. No other ConfigMaps. */
   readonly configMaps;
   readonly leases;
@@ -75,6 +81,9 @@ export class ClusterCaches {
     this.migrations = cache(MIGRATIONS);
     this.replicationPolicies = cache(REPLICATION_POLICIES);
     this.haPolicies = cache(HA_POLICIES);
+    this.guestSnapshots = cache(GUEST_SNAPSHOTS);
+    this.snapshotPolicies = cache(SNAPSHOT_POLICIES);
+    this.failoverTests = cache(FAILOVER_TESTS);
     this.configMaps = cache(CONFIG_MAPS, { fieldSelector: `metadata.name=${COROSYNC_CONFIG}` });
     this.leases = cache(LEASES);
     this.namespaces = cache(NAMESPACES);

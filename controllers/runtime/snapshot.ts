@@ -3,8 +3,10 @@ import {
   type ClusterNode,
   COROSYNC_CONFIG,
   type DiskInventory,
+  type FailoverTest,
   type Guest,
   type GuestImage,
+  type GuestSnapshot,
   type HAGroup,
   type HAPolicy,
   type HAResource,
@@ -12,6 +14,7 @@ import {
   type Migration,
   type ReplicationJob,
   type ReplicationPolicy,
+  type SnapshotPolicy,
 } from "../../crds/index.ts";
 import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../../kube/index.ts";
 import type { AgentReport, LeaseAges } from "./agents.ts";
@@ -34,6 +37,9 @@ export interface Snapshot {
   readonly migrations: readonly Migration[];
   readonly replicationPolicies: readonly ReplicationPolicy[];
   readonly haPolicies: readonly HAPolicy[];
+  readonly guestSnapshots: readonly GuestSnapshot[];
+  readonly snapshotPolicies: readonly SnapshotPolicy[];
+  readonly failoverTests: readonly FailoverTest[];
   readonly leases: readonly Lease[];
   /** What the Leases say of the agent of each node, on the clock of this process. */
   readonly agents: () => ReadonlyMap<string, AgentReport>;
@@ -65,6 +71,9 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     migrations: caches.migrations.list(namespace),
     replicationPolicies: caches.replicationPolicies.list(namespace),
     haPolicies: caches.haPolicies.list(namespace),
+    guestSnapshots: caches.guestSnapshots.list(namespace),
+    snapshotPolicies: caches.snapshotPolicies.list(namespace),
+    failoverTests: caches.failoverTests.list(namespace),
     leases: caches.leases.list(namespace),
     config: caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`),
     request: caches.requests.get(namespace),

@@ -115,6 +115,15 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       ...labs("lab"),
     ],
   },
+  snapshots: {
+    about: "snapshots, restores, clones and drills",
+    only: [...labs("snapshots"), "agent/snapshots/sets.host.test.ts"],
+  },
+  "snapshots-btrfs": {
+    about: "snapshots and restores on btrfs",
+    also: ["agent/snapshots/sets.host.test.ts"],
+    env: { QUORATE_STORAGE: "btrfs" },
+  },
   "systemd-host": { about: "an agent outside Kubernetes", only: labs("systemd-host") },
   engine: { about: "restarts, maintenance, shutdown policies and forced moves", only: labs("engine", "forced-move") },
   outages: { about: "outages of the API server, agents, keepers and hosts", only: labs("outages") },

@@ -4,7 +4,9 @@ import {
   DISK_INVENTORIES,
   type DiskInventory,
   type DiskRemoval,
+  FAILOVER_TESTS,
   findCondition,
+  GUEST_SNAPSHOTS,
   GUESTS,
   type Guest,
   HA_RESOURCES,
@@ -20,6 +22,7 @@ import {
   execute,
   ForbiddenError,
   type KubeApi,
+  type KubeObject,
   NotFoundError,
   type ResourceType,
   remove,
@@ -27,7 +30,7 @@ import {
   type Write,
 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { QuorateError } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../cluster-view.ts";
 import { GUEST_LABEL } from "../create/index.ts";
 import { usageError } from "../failures.ts";
@@ -79,6 +82,8 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   ]);
   say(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
   await removeCompanions(name, others, removal);
+  await deleteOwn(GUEST_SNAPSHOTS, name, removal);
+  await deleteOwn(FAILOVER_TESTS, name, removal);
   for (const folder of shared) say(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
   // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
@@ -130,6 +135,24 @@ export async function removeUnowned(vmid: number, removal: Removal): Promise<voi
   requireConfirmed(String(vmid), disks, removal);
   const uidsOn = (node: string) => disks.filter((disk) => disk.uid || disk.nodeName === node).map(({ uid }) => uid);
   await destroy(vmid, uidsOn, removal);
+}
+
+/** The cluster may be of a release without the kind, and the user's role may be. */
+async function deleteOwn(
+  type: ResourceType<KubeObject & { readonly spec: { readonly guestName: string } }>,
+  name: string,
+  { client, namespace, say }: Removal,
+): Promise<void> {
+  try {
+    const own = (await client.list(type, { namespace })).items.filter(({ spec }) => spec.guestName === name);
+    await deleteAll(
+      client,
+      own.map((object) => remove(type, object)),
+    );
+    if (own.length > 0) say(`${name}: its ${type.kind}s are deleted`);
+  } catch (error) {
+    if (!(error instanceof NotFoundError)) say(`${name}: its ${type.kind}s stay: ${classify(error).message}`);
+  }
 }
 
 function requireUnused(vmid: number | undefined, guests: readonly Guest[]): void {

@@ -72,8 +72,10 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
  * for a machine that never ran.
  */
 export function releasedHardware(guest: Guest): GuestHardware | undefined {
-  const { machine, volumes = [] } = guest.spec;
-  if (machine === undefined || (guest.status?.startTime === undefined && !hadDisks(guest))) return undefined;
+  const { machine, source, volumes = [] } = guest.spec;
+  // A clone has disks before its first start.
+  const hasRun = guest.status?.startTime !== undefined || (hadDisks(guest) && source === undefined);
+  if (machine === undefined || !hasRun) return undefined;
   const fresh = newVolumes(guest);
   const names = [
     "rng",

@@ -10,6 +10,7 @@ import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
+import { BtrfsSnapshots } from "./btrfs-snapshots.ts";
 import { BtrfsVolume, type VolumeRecord, versionsOf, volumesIn, withMarks } from "./btrfs-volume.ts";
 
 /** Volumes on a btrfs. A copy has only read-only snapshots. `activate` makes a writable one of the newest. */
@@ -19,6 +20,7 @@ export class BtrfsStorage implements StorageDriver {
   readonly name: string;
   readonly replication: BtrfsReplication;
   readonly branches: BtrfsKept;
+  readonly snapshots: BtrfsSnapshots;
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
 
@@ -27,6 +29,7 @@ export class BtrfsStorage implements StorageDriver {
     this.#path = checkedPath(config.name, config.path);
     this.#btrfs = new BtrfsCli(host);
     this.branches = new BtrfsKept(this.#btrfs, this.#path);
+    this.snapshots = new BtrfsSnapshots(this.#btrfs, this.#path, this.branches);
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
   }
 

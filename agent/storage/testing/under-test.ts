@@ -41,9 +41,13 @@ export function hostAt(reach: StorageHost["reach"]): Host {
   if (typeof reach === "number") return podHost(reach);
   const here = localHost();
   const line = (...words: string[]) => [...reach, "exec", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)];
-  const commands: Pick<Host, "run" | "spawn"> = {
+  const commands: Pick<Host, "run" | "spawn" | "readFile"> = {
     run: (command, args, options) => here.run("ssh", line(command, ...args), options),
     spawn: (command, args, options) => here.spawn("ssh", line(command, ...args), options),
+    readFile: async (path) => {
+      const { stdout, exitCode } = await commands.run("cat", [path], { timeoutMs: 60_000, exitCodes: [0, 1] });
+      return exitCode === 0 ? Buffer.from(stdout) : undefined;
+    },
   };
   return commands as Host;
 }

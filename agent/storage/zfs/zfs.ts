@@ -29,6 +29,7 @@ import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReplication } from "./zfs-replication.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
+import { ZfsSnapshots } from "./zfs-snapshots.ts";
 import { ZfsStaging } from "./zfs-staging.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
@@ -45,6 +46,7 @@ export class ZfsStorage implements StorageDriver {
   readonly name: string;
   readonly replication: ReplicationStorage;
   readonly branches: KeptBranches;
+  readonly snapshots: ZfsSnapshots;
   readonly #host: Host;
   readonly #zfs: ZfsCli;
   readonly #dataset: string;
@@ -76,6 +78,7 @@ export class ZfsStorage implements StorageDriver {
     const branches = new ZfsBranches(this.#parts);
     this.#branches = branches;
     this.branches = new ZfsKept(this.#parts, branches);
+    this.snapshots = new ZfsSnapshots(this.#parts);
     this.replication = new ZfsReplication(this.#parts, branches);
   }
 

@@ -127,6 +127,20 @@ groups:
           description: >-
             Its guests under HA go on from their copies. The condition StoragesAvailable says more:
             kubectl describe clusternode {{ $labels.node }} -n {{ $labels.namespace }}.
+      - alert: QuorateFailoverTestFails
+        expr: max by (namespace, failovertest) (quorate_failover_test_failed) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The last drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has failed
+          description: >-
+            The guest may not come up from its copy. kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateFailoverTestStale
+        expr: max by (namespace, failovertest) (quorate_failover_test_stale) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has passed within its maxAgeDays
+          description: Look at kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }}.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }

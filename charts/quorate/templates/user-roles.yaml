@@ -52,6 +52,9 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [consolesessions]
     verbs: [get, list, watch, create, delete]
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots, snapshotpolicies, failovertests]
+    verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   # Agents make them.
   - apiGroups: [quorate.dev]
     resources: [recoverypoints, diskinventories]

@@ -1,7 +1,7 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
 # node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints,
-# and makes its DiskInventory. Of a GuestImage, it writes its node's entry.
+# and makes its DiskInventory. Of a GuestImage, it writes its node's entry. It creates GuestSnapshots only for snapshots that exist.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -42,6 +42,7 @@ spec:
         variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
         variables.kind == 'consolesessions' ? string(oldObject.spec.nodeName) :
         variables.kind == 'guestimages' ? variables.node :
+        variables.kind == 'guestsnapshots' ? (oldObject == null ? variables.node : string(oldObject.?status.?nodeName.orValue(''))) :
         variables.kind == 'guests' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'haresources' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind in ['replicationjobs', 'migrations'] ? string(oldObject.?status.?sourceNodeName.orValue('')) : ''
@@ -50,6 +51,7 @@ spec:
       expression: >-
         {'clusternodes': ['observedGeneration', 'state', 'lastTransitionTime', 'nodeId', 'votes', 'links', 'fence'],
         'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid', 'lifecycle'],
+        'guestsnapshots': ['nodeName'],
         'guestimages': ['observedGeneration', 'digest', 'summary', 'conditions'],
         'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'requestId', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
@@ -83,6 +85,7 @@ spec:
         !variables.ours || variables.writesStatus ||
         (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||
         (variables.kind == 'diskinventories' && request.operation == 'CREATE' && variables.owner == variables.node) ||
+        (variables.kind == 'guestsnapshots' && request.operation == 'CREATE' && 'quorate.dev/found' in object.metadata.?annotations.orValue({})) ||
         (variables.kind == 'consolesessions' && request.operation == 'DELETE' && variables.owner == variables.node)
       reason: Forbidden
       messageExpression: >-

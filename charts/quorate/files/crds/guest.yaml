@@ -207,6 +207,29 @@ spec:
                     Whether a guest without an HAResource runs. Always: it is kept running on its node. Halted: it is kept stopped. Manual: it is
                     started and stopped on demand, by kubectl quorate start and stop. With any of these, maintenance moves it while it runs. Default:
                     none, which is Manual, except that maintenance leaves it where it is.
+                source:
+                  title: GuestSource
+                  type: object
+                  minProperties: 1
+                  maxProperties: 1
+                  description: >-
+                    Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty. Without
+                    effect once the guest has run. Default: none.
+                  properties:
+                    snapshotName:
+                      type: string
+                      maxLength: 253
+                      description: A GuestSnapshot that is on the guest's node (see initialNodeName). No default.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                          message: not the name of a GuestSnapshot; write it as kubectl get guestsnapshots shows it
+                    copyOf:
+                      type: string
+                      maxLength: 40
+                      description: A Guest whose newest replicated copy is on the guest's node. No default.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                          message: not the name of a Guest; write it as kubectl get guests shows it
                 onBoot:
                   type: boolean
                   default: false
@@ -1123,6 +1146,34 @@ spec:
                       type: string
                       format: date-time
                       description: The status.startTime that it belongs to. If that differs, an agent that does not count runs has started the guest since.
+                source:
+                  title: GuestSourceStatus
+                  type: object
+                  required:
+                    - state
+                  x-kubernetes-map-type: atomic
+                  description: How far the first disks from spec.source are. Written by the agent of the guest's node.
+                  properties:
+                    state:
+                      title: GuestSourceState
+                      type: string
+                      enum:
+                        - Filling
+                        - Filled
+                        - Failed
+                      description: The guest starts only when they are Filled. A failure is tried again.
+                    reason:
+                      type: string
+                      maxLength: 63
+                      description: Why the last try failed, one CamelCase word.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: Why, and what to do.
+                    dataTime:
+                      type: string
+                      format: date-time
+                      description: When the snapshot or copy was taken.
                 lock:
                   type: string
                   maxLength: 63

@@ -25,6 +25,13 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [diskinventories]
     verbs: [get, list, watch, create]
+  # Created for snapshots on its disks that have no object.
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots]
+    verbs: [get, list, watch, create]
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots/status]
+    verbs: [patch]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

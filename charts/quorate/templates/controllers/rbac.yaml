@@ -29,6 +29,16 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [haresources]
     verbs: [patch, delete]
+  # Snapshots by schedule, and the clones of drills.
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots, snapshotpolicies, failovertests]
+    verbs: [get, list, watch]
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots, guestsnapshots/status, snapshotpolicies/status, failovertests/status]
+    verbs: [patch]
+  - apiGroups: [quorate.dev]
+    resources: [guestsnapshots, guests]
+    verbs: [create, delete]
   # Moves that ended long ago, and jobs to a node that leaves.
   - apiGroups: [quorate.dev]
     resources: [migrations, replicationjobs]

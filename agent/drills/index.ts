@@ -1,0 +1,49 @@
+/** Watches the serial consoles of the clones of drills. Their other readiness checks are those of any guest. */
+import {
+  agentManager,
+  CONSOLE_PRINTED,
+  CONSOLE_TEXT_ANNOTATION,
+  conditionOf,
+  findCondition,
+  GUESTS,
+  type Guest,
+} from "../../crds/index.ts";
+import { applyStatus, execute, identityOf, rfc3339 } from "../../kube/index.ts";
+import { type Guests, guestDefinition } from "../guests/index.ts";
+import { runGuestQueue, type SnapshotParts } from "../snapshots/index.ts";
+
+const LOOK_EVERY_MS = 500;
+
+export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "clock" | "log" | "namespace" | "node"> {
+  readonly drivers: Pick<Guests, "console">;
+}
+
+/** Each clone has a new name, so its log has nothing of an earlier drill. The log itself stays on the host: it may hold secrets. */
+export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<void> {
+  const { caches, client, clock, drivers, namespace, node } = parts;
+  const awaited = (guest: Guest) =>
+    guest.status?.nodeName === node && guest.status.state === "Running" && !findCondition(guest, CONSOLE_PRINTED)
+      ? guest.metadata.annotations?.[CONSOLE_TEXT_ANNOTATION]
+      : undefined;
+  const words = () =>
+    new Map(caches.guests().flatMap((guest) => (awaited(guest) ? [[guest.metadata.name, "waits"]] : [])));
+  const reconcile = async (name: string) => {
+    const guest = caches.guest(name);
+    const text = guest && awaited(guest);
+    if (guest === undefined || text === undefined) return undefined;
+    const definition = guestDefinition(guest, namespace);
+    const log = await drivers.console(definition)?.log(definition);
+    if (log?.includes(text) !== true) return { requeueAfterMs: LOOK_EVERY_MS };
+    const finding = {
+      type: CONSOLE_PRINTED,
+      status: "True",
+      reason: "Printed",
+      message: "the text has appeared",
+    } as const;
+    const conditions = [conditionOf(finding, [], guest.metadata.generation, rfc3339(clock.wallMs()))];
+    const object = { metadata: identityOf(guest), status: { conditions } };
+    await execute(client, applyStatus(GUESTS, object, `${agentManager(node)}/drill`));
+    return undefined;
+  };
+  return runGuestQueue(parts, { name: "drills", prepare: async () => {}, words, reconcile }, signal);
+}

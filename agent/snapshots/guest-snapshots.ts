@@ -1,0 +1,266 @@
+import {
+  agentManager,
+  DATA_REMOVED,
+  DATA_UNWANTED,
+  FOUND_ANNOTATION,
+  findCondition,
+  GUEST_SNAPSHOTS,
+  type Guest,
+  type GuestSnapshot,
+  isNewestOn,
+  POLICY_LABEL,
+  volumesOf,
+} from "../../crds/index.ts";
+import { rfc3339, WatchCache } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { guestDefinition, vmidOf } from "../guests/index.ts";
+import type { GuestVolume } from "../storage/index.ts";
+import { runGuestQueue } from "./guest-queue.ts";
+import type { SnapshotParts } from "./parts.ts";
+import { type Facts, recordOf, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
+import { restoreAsAsked, volumesIn } from "./restores.ts";
+import type { ConsistentSet } from "./sets.ts";
+import { reachOf, replicated, say } from "./snapshot-status.ts";
+
+/** One look at the snapshots of a guest. */
+interface Look {
+  readonly guest: Guest;
+  /** Those on storages of this node that have snapshots. */
+  readonly volumes: readonly GuestVolume[];
+  readonly objects: GuestSnapshot[];
+  sets: ConsistentSet[];
+}
+
+/** Takes, restores and destroys the GuestSnapshots of this node's guests, and destroys the deleted ones on its copies. The disks say which there are. */
+export class GuestSnapshots {
+  readonly #parts: SnapshotParts;
+  readonly #watched: WatchCache<GuestSnapshot>;
+  readonly #records: SnapshotRecords;
+  /** By set. Such an object may be gone before its guest has its turn. */
+  readonly #unwanted = new Map<string, SnapshotRecord>();
+
+  constructor(parts: SnapshotParts) {
+    const { client, namespace, clock, log, host } = parts;
+    this.#parts = parts;
+    this.#records = new SnapshotRecords(host, namespace);
+    this.#watched = new WatchCache({ client, type: GUEST_SNAPSHOTS, namespace, name: "agent-snapshots", clock, log });
+    this.#watched.subscribe((key) => {
+      const object = this.#watched.get(key);
+      const set = object?.status?.snapshotName;
+      if (object !== undefined && set !== undefined && isUnwanted(object))
+        this.#unwanted.set(set, { ...recordOf(object, set), isUnwanted: true });
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    await runGuestQueue(
+      this.#parts,
+      {
+        name: "snapshots",
+        prepare: () => this.#records.load().then(() => this.#watched.start()),
+        subscribe: (onChange) => this.#watched.subscribe(onChange),
+        words: () => this.#words(),
+        reconcile: (name, stopping) => this.#reconcile(name, stopping),
+      },
+      signal,
+    );
+    await this.#watched.stop();
+  }
+
+  #words(): Map<string, string> {
+    const { caches } = this.#parts;
+    const objects = Map.groupBy(this.#watched.list(), ({ spec }) => spec.guestName);
+    const jobs = Map.groupBy(caches.jobs(), ({ spec }) => spec.guestName);
+    const wordOf = ({ metadata: { name, uid }, status }: Guest) => {
+      const { nodeName, lastNodeName, startTime, adoptedFrom } = status ?? {};
+      const own = objects.get(name) ?? [];
+      // A run of a job is news only while a snapshot waits for it.
+      const waits = own.some((object) => findCondition(object, "Replicated")?.reason === "Pending");
+      const copies = (own.length === 0 ? [] : (jobs.get(name) ?? [])).map(({ status: of }) => [
+        of?.targetNodeName,
+        waits && of?.copies?.map(({ snapshotName }) => snapshotName),
+      ]);
+      // Not the message of a failure: it may differ with each try, which would then follow at once.
+      const versions = own.map((object) => {
+        const { metadata, status: of } = object;
+        return [metadata.uid, metadata.generation, metadata.labels, of?.nodeName, of?.snapshotName, isUnwanted(object)];
+      });
+      return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, versions, copies]);
+    };
+    return new Map(caches.guests().map((guest) => [guest.metadata.name, wordOf(guest)]));
+  }
+
+  async #reconcile(name: string, signal: AbortSignal): Promise<void> {
+    const { caches, client, namespace, node, sets, storages } = this.#parts;
+    const guest = caches.guest(name);
+    if (guest?.status?.vmid === undefined || guest.metadata.deletionTimestamp !== undefined) return;
+    const ofGuest = (all: readonly GuestSnapshot[]) => all.filter(({ spec }) => spec.guestName === name);
+    const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
+    const isOwner = guest.status.nodeName === node;
+    const look: Look = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
+    // A guest that was adopted gets its disks a moment later.
+    if (isOwner) look.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
+    // What is taken, restored or recreated is decided on the present objects.
+    if (isOwner && (look.objects.length > 0 || look.sets.some((set) => vmidOfSet(set.name) !== undefined)))
+      look.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
+    const failures: unknown[] = [];
+    const attempt = (work: Promise<unknown>) => work.catch((error: unknown) => failures.push(error));
+    await attempt(restoreAsAsked(this.#parts, guest, look.objects, signal));
+    await this.#remember(look);
+    for (const record of this.#records.of(vmidOf(guest))) await attempt(this.#tidy(look, record));
+    for (const i of look.objects.keys()) if (isOwner) await attempt(this.#bring(look, i));
+    if (isOwner) await attempt(this.#recreate(look));
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async #remember({ guest, objects }: Look): Promise<void> {
+    for (const object of objects) {
+      const set = object.status?.snapshotName;
+      if (set === undefined || isUnwanted(object) || this.#unwanted.has(set)) continue;
+      if (this.#records.get(set)?.isUnwanted !== true) await this.#records.keep(recordOf(object, set, object.status));
+    }
+    for (const [set, record] of this.#unwanted) {
+      if (vmidOfSet(set) !== vmidOf(guest)) continue;
+      await this.#records.keep(record);
+      this.#unwanted.delete(set);
+    }
+  }
+
+  /** Destroys a set that is unwanted or was interrupted, and forgets one that has neither an object nor data here. */
+  async #tidy(look: Look, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
+    const { sets } = this.#parts;
+    if (isUnwanted || facts === undefined) {
+      await sets.release(look.volumes, set);
+      look.sets = look.sets.filter(({ name }) => name !== set);
+    } else {
+      if (look.objects.some(({ status }) => status?.snapshotName === set)) return;
+      // Of any Guest uid: one that was applied again gets its disks a moment later.
+      const here = await sets.list(look.volumes.map(ofAnyGuest));
+      if (look.volumes.length === 0 || here.some(({ name }) => name === set)) return;
+    }
+    await this.#records.forget(set);
+  }
+
+  async #bring(look: Look, i: number): Promise<void> {
+    const { node } = this.#parts;
+    let object = look.objects[i];
+    if (object?.status?.nodeName !== node) return;
+    const type = isUnwanted(object) ? DATA_REMOVED : "Ready";
+    try {
+      if (isUnwanted(object)) return await this.#destroy(look, object);
+      if (object.metadata.deletionTimestamp !== undefined) return;
+      if (object.status.snapshotName === undefined) {
+        const { set, facts } = this.#earlier(look, object) ?? (await this.#take(look, object));
+        object = { ...object, status: { ...object.status, snapshotName: set, ...facts } };
+        look.objects[i] = object;
+      }
+      await this.#show(look, object);
+    } catch (error) {
+      const { reason, message } = classify(error);
+      await say(this.#parts, object, {}, { type, status: "False", reason, message });
+      throw error;
+    }
+  }
+
+  async #destroy(look: Look, object: GuestSnapshot): Promise<void> {
+    const set = object.status?.snapshotName ?? this.#earlier(look, object)?.set;
+    if (set !== undefined && vmidOfSet(set) === vmidOf(look.guest)) await this.#parts.sets.release(look.volumes, set);
+    look.sets = look.sets.filter(({ name }) => name !== set);
+    const message = `it is destroyed on ${this.#parts.node}`;
+    await say(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
+  }
+
+  /** The set of an object that was recreated or restored, or whose status a crash kept from being written. */
+  #earlier({ guest, sets, objects }: Look, { metadata }: GuestSnapshot): { set: string; facts: Facts } | undefined {
+    const found = metadata.annotations?.[FOUND_ANNOTATION];
+    const isFree = (name: string) => !objects.some(({ status }) => status?.snapshotName === name);
+    const set = sets.findLast(
+      ({ name }) =>
+        vmidOfSet(name) === vmidOf(guest) &&
+        isFree(name) &&
+        (found === undefined ? this.#records.get(name)?.name === metadata.name : name === found),
+    );
+    return set && { set: set.name, facts: this.#records.get(set.name)?.facts ?? factsOf(set) };
+  }
+
+  async #take(look: Look, object: GuestSnapshot): Promise<{ set: string; facts: Facts }> {
+    const { claim, drivers, namespace, node, sets, storages } = this.#parts;
+    const { guest } = look;
+    const { name } = guest.metadata;
+    if (object.metadata.annotations?.[FOUND_ANNOTATION] !== undefined)
+      throw new QuorateError("DataMissing", `the snapshot of this object is not on ${node}; delete the object`);
+    const shared = volumesOf(guest).find(({ storageName }) => storages.of(storageName)?.shared === true);
+    const volumes = storages.localVolumes(guest);
+    if (shared !== undefined || volumes.length === 0)
+      throw new QuorateError("NotSupported", `a snapshot needs volumes, all on ZFS or Btrfs; see Guest "${name}"`);
+    if (!volumes.every(({ volume }) => isNewestOn(node, guest, volume)))
+      throw new QuorateError("DataMissing", `Guest "${name}" has not run on ${node} yet; start it once`);
+    const release = claim(name, "user");
+    if (release === undefined) throw new QuorateError("Locked", `Guest "${name}" is being moved or restored`);
+    const quiesce = (level: "Freeze" | "Pause") => drivers.quiesce(guestDefinition(guest, namespace), level);
+    const named = (set: string) => this.#records.keep(recordOf(object, set));
+    const order = { quiesce, named, isAtRest: () => this.#parts.owner().isAtRest(guest) };
+    const { consistency, ...set } = await sets.take("user", volumes, order).finally(release);
+    const facts = { ...factsOf(set), ...(consistency && { consistency }), definition: { ...guest.spec } };
+    await this.#records.keep(recordOf(object, set.name, facts));
+    look.sets.push(set);
+    return { set: set.name, facts };
+  }
+
+  async #show({ guest, sets, volumes }: Look, object: GuestSnapshot): Promise<void> {
+    const { caches, node } = this.#parts;
+    const set = sets.find(({ name }) => name === object.status?.snapshotName);
+    const [lacking] = volumesIn(object, volumes).filter(
+      ({ volume }) => !set?.volumes.some((of) => of.volume === volume),
+    );
+    if (set === undefined || lacking !== undefined) {
+      const what = set === undefined ? "it" : `its volume "${lacking?.volume}"`;
+      const message = `${what} is not on the guest's disks on ${node}. If a failover came before it was replicated, see kubectl quorate recovery-points; else delete the object`;
+      const lost = { status: "False", reason: "DataMissing", message } as const;
+      await say(this.#parts, object, { nodeNames: [] }, { type: "Ready", ...lost }, { type: "Replicated", ...lost });
+      return;
+    }
+    const jobs = caches.jobs().filter(({ spec }) => spec.guestName === guest.metadata.name);
+    const reach = reachOf(set, sets, jobs, node);
+    const ready = { type: "Ready", status: "True", reason: "Available", message: "it can be restored" } as const;
+    await say(this.#parts, object, { nodeNames: reach.nodeNames }, ready, replicated(reach));
+  }
+
+  /** Creates the objects of snapshots that have none. */
+  async #recreate({ guest, sets, objects }: Look): Promise<void> {
+    const { client, namespace, node } = this.#parts;
+    const guestName = guest.metadata.name;
+    for (const { name: set } of sets) {
+      const record = this.#records.get(set);
+      const isNamed = ({ metadata, status }: GuestSnapshot) =>
+        status?.snapshotName === undefined
+          ? metadata.annotations?.[FOUND_ANNOTATION] === set || metadata.name === record?.name
+          : status.snapshotName === set;
+      if (vmidOfSet(set) === undefined || objects.some(isNamed) || (record && !record.facts)) continue;
+      const isFree = record !== undefined && this.#watched.get(`${namespace}/${record.name}`) === undefined;
+      const metadata = {
+        namespace,
+        name: isFree ? record.name : `${guestName}.${set.slice(-16).toLowerCase()}`,
+        annotations: { [FOUND_ANNOTATION]: set },
+        ...(record?.policy !== undefined && { labels: { [POLICY_LABEL]: record.policy } }),
+      };
+      const spec = { guestName, ...(record?.description !== undefined && { description: record.description }) };
+      await client.create(GUEST_SNAPSHOTS, { metadata, spec }, { fieldManager: agentManager(node) });
+    }
+  }
+}
+
+function ofAnyGuest({ guest: _, ...ref }: GuestVolume): GuestVolume {
+  return ref;
+}
+
+function isUnwanted(object: GuestSnapshot): boolean {
+  return object.metadata.deletionTimestamp !== undefined && findCondition(object, DATA_UNWANTED)?.status === "True";
+}
+
+function factsOf({ createdAt, volumes }: ConsistentSet): Facts {
+  return {
+    creationTime: rfc3339(createdAt * 1000),
+    volumes: volumes.map(({ volume: name, storage: storageName }) => ({ name, storageName })),
+  };
+}

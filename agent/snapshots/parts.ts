@@ -1,0 +1,27 @@
+import type { Guest, ReplicationJob } from "../../crds/index.ts";
+import type { Guests } from "../guests/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { SetOwner, Storages } from "../storage/index.ts";
+import type { ConsistentSets } from "./sets.ts";
+
+/** What snapshots, restores and sources need of their agent. */
+export interface SnapshotParts
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: {
+    guest(name: string): Guest | undefined;
+    guests(): readonly Guest[];
+    jobs(): readonly ReplicationJob[];
+    continues(): boolean;
+    /** Is called when a Guest, a job or the Cluster has changed. @returns what ends that */
+    subscribe(onChange: () => void): () => void;
+  };
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+  readonly sets: ConsistentSets;
+  readonly drivers: Pick<Guests, "quiesce">;
+  /** Keeps the guest from moving. Undefined: not now. */
+  readonly claim: (guest: string, owner: SetOwner) => (() => void) | undefined;
+  readonly owner: () => {
+    isAtRest(guest: Guest): Promise<boolean>;
+    whileStopped(guest: string, work: () => Promise<void>): Promise<void>;
+  };
+}

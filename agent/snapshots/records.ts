@@ -1,0 +1,82 @@
+/** Every host keeps what the GuestSnapshots say, so that their names and definitions outlast the objects. */
+import { isDeepStrictEqual } from "node:util";
+import { type GuestSnapshot, type GuestSnapshotStatus, POLICY_LABEL } from "../../crds/index.ts";
+import type { Host } from "../host/index.ts";
+
+const FOLDER = "/var/lib/quorate/snapshots";
+const SET_NAME = /^quorate-([1-9]\d{0,8})-user-\d{8}T\d{6}Z$/;
+
+export type Facts = Pick<GuestSnapshotStatus, "creationTime" | "consistency" | "volumes" | "definition">;
+
+export interface SnapshotRecord {
+  /** Of the object. */
+  readonly name: string;
+  /** On the storages. */
+  readonly set: string;
+  readonly description?: string;
+  readonly policy?: string;
+  /** Absent: it is being taken, or that was interrupted. */
+  readonly facts?: Facts;
+  /** It is to be destroyed on this host. */
+  readonly isUnwanted?: true;
+}
+
+/** The vmid in the name of a GuestSnapshot's set. Undefined for any other name. */
+export function vmidOfSet(set: string | undefined): number | undefined {
+  const [, vmid] = SET_NAME.exec(set ?? "") ?? [];
+  return vmid === undefined ? undefined : Number(vmid);
+}
+
+export function recordOf({ metadata, spec }: GuestSnapshot, set: string, from?: Facts): SnapshotRecord {
+  const policy = metadata.labels?.[POLICY_LABEL];
+  const { creationTime, consistency, volumes, definition } = from ?? {};
+  const facts = from && { creationTime, consistency, volumes, definition };
+  // Through JSON, which leaves out what is not known.
+  return JSON.parse(JSON.stringify({ name: metadata.name, set, description: spec.description, policy, facts }));
+}
+
+export class SnapshotRecords {
+  readonly #host: Host;
+  readonly #prefix: string;
+  readonly #known = new Map<string, SnapshotRecord>();
+
+  constructor(host: Host, namespace: string) {
+    this.#host = host;
+    this.#prefix = `${namespace}.`;
+  }
+
+  /** A damaged record is skipped: its set is found on the disks all the same. */
+  async load(): Promise<void> {
+    for (const file of await this.#host.folders.list(FOLDER)) {
+      if (!file.startsWith(this.#prefix)) continue;
+      const text = String(await this.#host.readFile(`${FOLDER}/${file}`));
+      try {
+        const record = JSON.parse(text) as SnapshotRecord;
+        if (vmidOfSet(record.set) !== undefined) this.#known.set(record.set, record);
+      } catch {}
+    }
+  }
+
+  of(vmid: number): SnapshotRecord[] {
+    return [...this.#known.values()].filter(({ set }) => vmidOfSet(set) === vmid);
+  }
+
+  get(set: string): SnapshotRecord | undefined {
+    return this.#known.get(set);
+  }
+
+  async keep(record: SnapshotRecord): Promise<void> {
+    if (vmidOfSet(record.set) === undefined || isDeepStrictEqual(record, this.#known.get(record.set))) return;
+    await this.#host.writeFileAtomic(this.#file(record.set), `${JSON.stringify(record)}\n`, { mode: 0o600 });
+    this.#known.set(record.set, record);
+  }
+
+  async forget(set: string): Promise<void> {
+    await this.#host.removeFile(this.#file(set));
+    this.#known.delete(set);
+  }
+
+  #file(set: string): string {
+    return `${FOLDER}/${this.#prefix}${set}.json`;
+  }
+}

@@ -1,0 +1,88 @@
+/** Restores of GuestSnapshots. A request is answered once. A restore that has begun is completed, also by the next agent. */
+import { GUESTS, type Guest, type GuestSnapshot, isNewestOn, type SnapshotRestore } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { vmidOf } from "../guests/index.ts";
+import type { GuestVolume } from "../storage/index.ts";
+import type { SnapshotParts } from "./parts.ts";
+import { journalFile, type RestoreJournal, readJournal } from "./restore-journal.ts";
+import { say } from "./snapshot-status.ts";
+
+/** @param objects the guest's, as the API server has them now @throws QuorateError a restore has begun, and is not complete yet */
+export async function restoreAsAsked(
+  parts: SnapshotParts,
+  guest: Guest,
+  objects: GuestSnapshot[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { host, node, sets, owner } = parts;
+  const answer = async (i: number, restore: SnapshotRestore) => {
+    const object = objects[i];
+    if (object?.status?.nodeName === node) objects[i] = await say(parts, object, { restore });
+  };
+  const complete = async (journal: RestoreJournal) => {
+    const { set, request = 0 } = journal;
+    const i = objects.findIndex(({ status }) => status?.snapshotName === set);
+    const volumes = journal.volumes.map((ref) => ({ ...ref, guest: guest.metadata.uid ?? "" }));
+    const message = `restored: ${volumes.map(({ volume }) => volume).join(", ")}; their earlier content is kept as RecoveryPoints`;
+    try {
+      await sets.restore({ ...journal, volumes }, signal, {
+        begun: async () => objects[i]?.status?.restore?.request === request || answer(i, { request, state: "Running" }),
+        done: () => answer(i, { request, state: "Succeeded", message }),
+      });
+    } catch (error) {
+      const stuck = `${classify(error).message}. It is tried again; to give it up with mixed disks, remove ${journalFile(journal.vmid)} on ${node}`;
+      await answer(i, { request, state: "Running", message: stuck.slice(-1024) });
+      throw error;
+    }
+  };
+  const left = await readJournal(host, vmidOf(guest));
+  // A guest that has run elsewhere since went on from a copy, which never had half a restore.
+  if (left !== undefined && (guest.status?.lastNodeName ?? node) !== node)
+    await host.removeFile(journalFile(left.vmid));
+  else if (left !== undefined) await owner().whileStopped(guest.metadata.name, () => complete(left));
+  for (const [i, object] of objects.entries()) {
+    const { restoreRequest: request = 0 } = object.spec;
+    const { restore, nodeName } = object.status ?? {};
+    if (nodeName !== node || (request <= (restore?.request ?? 0) && restore?.state !== "Running")) continue;
+    try {
+      if (restore?.request === request) throw refused("it was interrupted, and given up; ask again");
+      // Checked before too, because `whileStopped` makes the copies count as older.
+      await journalFor(parts, guest, object);
+      await owner().whileStopped(guest.metadata.name, async () => complete(await journalFor(parts, guest, object)));
+    } catch (error) {
+      if (signal.aborted || (await readJournal(host, vmidOf(guest))) !== undefined) throw error;
+      await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
+    }
+  }
+}
+
+/** @throws QuorateError NotRestored */
+async function journalFor(parts: SnapshotParts, known: Guest, object: GuestSnapshot): Promise<RestoreJournal> {
+  const { client, clock, node, sets, storages } = parts;
+  const { metadata, spec, status = {} } = object;
+  if (metadata.generation === 1 || metadata.deletionTimestamp !== undefined)
+    throw refused("an object that was just created or deleted restores nothing; raise spec.restoreRequest");
+  const guest = await client.get(GUESTS, known.metadata);
+  if (guest === undefined || guest.metadata.uid !== known.metadata.uid || guest.status?.nodeName !== node)
+    throw refused(`Guest "${spec.guestName}" has moved or is gone; ask again`);
+  const volumes = volumesIn(object, storages.localVolumes(guest));
+  const set = (await sets.list(volumes)).find(({ name }) => name === status.snapshotName);
+  if (set === undefined || set.volumes.length < volumes.length) throw refused(`it is not complete on ${node}`);
+  for (const ref of volumes) {
+    const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
+    if (state?.replicaOf !== undefined || !isNewestOn(node, guest, ref.volume))
+      throw refused(`the guest has not run on ${node} with volume "${ref.volume}" yet; start and stop it once`);
+  }
+  // A branch is named after its second, and one of an earlier restore must not be taken for this one's.
+  await clock.sleep(1_000);
+  return { vmid: vmidOf(guest), set: set.name, volumes, keptAt: clock.wallMs(), request: spec.restoreRequest ?? 0 };
+}
+
+/** Those of the guest's volumes that the snapshot was taken of. */
+export function volumesIn({ status }: GuestSnapshot, volumes: readonly GuestVolume[]): GuestVolume[] {
+  return volumes.filter(({ volume }) => status?.volumes?.some(({ name }) => name === volume));
+}
+
+function refused(why: string): QuorateError {
+  return new QuorateError("NotRestored", why);
+}

@@ -1,0 +1,215 @@
+/** The sets of users, backups and mirrors. Replication takes them to every copy, and removes them there once the guest's own disks lack them. */
+import type { Clock } from "../../lib/clock.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import {
+  ANY_NODE,
+  type GuestVolume,
+  inspectVolumes,
+  makerOf,
+  nextStamp,
+  ownerId,
+  type SetOwner,
+  type StorageDriver,
+  snapshotName,
+  type Version,
+  type VersionRef,
+  type VolumeRef,
+  type VolumeState,
+} from "../storage/index.ts";
+import { type SetOrder, type Taken, takeSet } from "./consistent-set.ts";
+import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
+
+export interface ConsistentSetsOptions {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly storage: (name: string) => StorageDriver | undefined;
+  /** Those of the guest's replication runs. */
+  readonly turns: (vmid: number) => {
+    take<T>(work: () => Promise<T>): Promise<T>;
+    unused(versions: readonly VersionRef[]): VersionRef[];
+  };
+}
+
+export interface ConsistentSet {
+  readonly name: string;
+  /** Seconds since the epoch. */
+  readonly createdAt: number;
+  /** The volumes that have it, with the id of their version. */
+  readonly volumes: readonly (GuestVolume & { readonly id: string })[];
+}
+
+export interface TakeOrder extends Pick<SetOrder, "quiesce"> {
+  readonly isAtRest?: () => Promise<boolean>;
+  /** Is told the name before anything is made, so that what a crash leaves can be found. */
+  readonly named?: (name: string) => Promise<void>;
+}
+
+const TRIES = 3;
+
+export class ConsistentSets {
+  /** How many restores have ended. Each keeps branches. */
+  restores = 0;
+  readonly #options: ConsistentSetsOptions;
+
+  constructor(options: ConsistentSetsOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a set and holds it. The caller has the guest's own disks, and has claimed them against a move. */
+  async take(owner: SetOwner, volumes: readonly GuestVolume[], order: TakeOrder): Promise<ConsistentSet & Taken> {
+    const vmid = volumes[0]?.vmid ?? 0;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#options.turns(vmid).take(() => this.#take(ownerId(vmid, owner), volumes, order));
+      } catch (error) {
+        if (attempt === TRIES || classify(error).reason !== "SnapshotsTooSlow") throw error;
+      }
+    }
+  }
+
+  async #take(
+    owner: string,
+    refs: readonly GuestVolume[],
+    { quiesce, isAtRest, named }: TakeOrder,
+  ): Promise<ConsistentSet & Taken> {
+    const { host, clock } = this.#options;
+    const drivers = new Map(refs.map((ref) => [ref.storage, this.#driver(ref).replication]));
+    const volumes = refs.map((ref) => ({ ref, storage: drivers.get(ref.storage) ?? this.#driver(ref).replication }));
+    const inspect = () => this.#inspect(refs);
+    const before = await inspect();
+    for (const [i, { id, exists, replicaOf, guest = refs[i]?.guest }] of before.entries())
+      if (!exists || replicaOf !== undefined || guest !== refs[i]?.guest)
+        throw new QuorateError("DataMissing", `the guest's own disk "${id.volume}" is not on this node; start it once`);
+    const taken = new Set(before.flatMap(({ versions }) => versions.map((version) => version.name)));
+    const name = snapshotName(owner, clock.wallMs(), taken);
+    await named?.(name);
+    try {
+      // A copy ends with this set if a run is cut after it, and is then ranked by its stamp.
+      const stamp = nextStamp(before, { atRest: (await isAtRest?.()) === true, wallMs: clock.wallMs() });
+      const how = await takeSet({ host, owner, name, volumes, inspect, quiesce, stamp });
+      // Replication sends only what is held, so a set that was interrupted stays here.
+      for (const { ref, storage } of volumes) await storage.hold(ref, owner, [name]);
+      const set = setsOf(refs, await inspect()).find((each) => each.name === name);
+      if (set?.volumes.length !== refs.length) throw new QuorateError("SnapshotGone", `${name} was removed at once`);
+      return { ...set, ...how };
+    } catch (error) {
+      await this.#release(refs, name).catch(() => {});
+      throw error;
+    }
+  }
+
+  /** The sets of all owners and jobs that any of these volumes has on this node, be it a copy. The oldest comes first. */
+  async list(volumes: readonly GuestVolume[]): Promise<ConsistentSet[]> {
+    return setsOf(volumes, await this.#inspect(volumes));
+  }
+
+  /**
+   * Destroys a set on this node. It is no error if it is gone.
+   * @throws QuorateError Locked: it is still needed; ask again later
+   */
+  release(volumes: readonly GuestVolume[], name: string): Promise<void> {
+    return this.#options.turns(volumes[0]?.vmid ?? 0).take(() => this.#release(volumes, name));
+  }
+
+  async #release(volumes: readonly GuestVolume[], name: string): Promise<void> {
+    const states = await this.#inspect(volumes);
+    const found = volumes.flatMap((ref, i) => {
+      const state = states[i];
+      const version = state?.versions.find((each) => each.name === name);
+      return state === undefined || version === undefined ? [] : [{ ref, state, version }];
+    });
+    const locked = (why: string) => new QuorateError("Locked", `${name} is destroyed later: ${why}`);
+    for (const { ref, state, version } of found) {
+      if ((await readJournal(this.#options.host, ref.vmid))?.set === name) throw locked("it is being restored");
+      if (this.#options.turns(ref.vmid).unused([version]).length === 0 || isOnlyBase(version, state))
+        throw locked("replication needs it until its next complete run");
+    }
+    for (const { ref, version } of found) {
+      const { replication } = this.#driver(ref);
+      // A run that was interrupted after it has left its hold.
+      for (const { job } of (await replication.holdsOn?.(ref, [name])) ?? [])
+        await replication.release(ref, job, [name]);
+      const { kept } = await replication.discard(ref, makerOf(ref, name) ?? "", [version]);
+      if (kept.length > 0) throw locked("a clone, a RecoveryPoint or a hold depends on it");
+    }
+  }
+
+  /**
+   * Shows the disks of a set, also on a copy. They stay readable until `close`, whatever replication removes, and also after a restart of the agent.
+   * @param user a DNS label, unique to the caller. Each user has one set of a volume open at most
+   * @returns by the name of each volume, the path of its disk on the host: a file or a block device, to be read only
+   */
+  async open({ name, volumes }: Pick<ConsistentSet, "name"> & { volumes: readonly VolumeRef[] }, user: string) {
+    const paths = new Map<string, string>();
+    for (const ref of volumes) paths.set(ref.volume, await this.#driver(ref).snapshots.open(ref, name, user));
+    return paths;
+  }
+
+  /** It is no error if nothing is open. */
+  async close(volumes: readonly VolumeRef[], user: string): Promise<void> {
+    for (const ref of volumes) await this.#driver(ref).snapshots.close(ref, user);
+  }
+
+  /**
+   * Gives the guest's own disks the content of a set, and keeps their present content as branches. The guest is stopped. After a failure or a crash, the
+   * journal stays, and this must be called again with it.
+   * @param tell both are called while the journal is there
+   */
+  async restore(
+    journal: RestoreJournal,
+    signal: AbortSignal,
+    tell?: Record<"begun" | "done", () => Promise<unknown>>,
+  ): Promise<void> {
+    const { host } = this.#options;
+    await writeJournal(host, journal);
+    await tell?.begun();
+    for (const ref of journal.volumes) {
+      const driver = this.#driver(ref);
+      const { path } = await driver.activate(ref, ref.guest);
+      await driver.snapshots.restore(ref, { version: journal.set, disk: path, keptAt: journal.keptAt, signal });
+    }
+    this.restores++;
+    await tell?.done();
+    await host.removeFile(journalFile(journal.vmid));
+  }
+
+  #inspect(volumes: readonly VolumeRef[]): Promise<VolumeState[]> {
+    return inspectVolumes(volumes, (ref) => this.#driver(ref));
+  }
+
+  #driver({ storage, volume }: VolumeRef) {
+    const driver = this.#options.storage(storage);
+    if (driver === undefined)
+      throw new QuorateError("StorageMissing", `storage "${storage}" of volume "${volume}" is not on this node`);
+    if (driver.replication === undefined || driver.snapshots === undefined)
+      throw new QuorateError(
+        "NotSupported",
+        `volume "${volume}" is on storage "${storage}", a ${driver.type}, which has no snapshots; use ZFS or Btrfs`,
+      );
+    return driver as StorageDriver & Required<Pick<StorageDriver, "replication" | "snapshots">>;
+  }
+}
+
+/** A vmid may be used again, so the volumes of another Guest object count for nothing. */
+function setsOf(volumes: readonly GuestVolume[], states: readonly VolumeState[]): ConsistentSet[] {
+  const all = volumes.flatMap((ref, i) => {
+    const { guest = ref.guest, versions = [] } = states[i] ?? {};
+    return ref.guest === undefined || guest === ref.guest
+      ? versions.flatMap((version) => (version.job === undefined ? [] : { ref, version }))
+      : [];
+  });
+  return [...Map.groupBy(all, ({ version }) => version.name)].map(([name, those]) => ({
+    name,
+    createdAt: those[0]?.version.createdAt ?? 0,
+    volumes: those.map(({ ref, version }) => ({ ...ref, id: version.id })),
+  }));
+}
+
+/** A copy goes on from its newest version. And a first copy that was interrupted may have nothing older. */
+function isOnlyBase(version: Version, { versions, replicaOf }: VolumeState): boolean {
+  if (replicaOf !== undefined) return versions.at(-1) === version;
+  const older = versions.filter(({ order }) => order < version.order);
+  const hasOlder = (node: string) => older.some(({ newestOn }) => newestOn?.includes(node));
+  return version.newestOn?.some((node) => node !== ANY_NODE && !hasOlder(node)) === true;
+}

@@ -1,0 +1,68 @@
+/** What the agent of a guest's node says of its GuestSnapshots. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  agentManager,
+  conditionOf,
+  DATA_UNWANTED,
+  type Finding,
+  GUEST_SNAPSHOTS,
+  type GuestSnapshot,
+  type GuestSnapshotStatus,
+  type ReplicationJob,
+} from "../../crds/index.ts";
+import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
+import type { SnapshotParts } from "./parts.ts";
+import type { ConsistentSet } from "./sets.ts";
+
+/** Changes these fields and conditions, and keeps the others. @returns the object as it is afterwards */
+export async function say(
+  { client, clock, node }: SnapshotParts,
+  object: GuestSnapshot,
+  fields: GuestSnapshotStatus,
+  ...findings: Finding[]
+): Promise<GuestSnapshot> {
+  const { generation = 0 } = object.metadata;
+  const { nodeName: _, conditions: all = [], ...own } = object.status ?? {};
+  const before = all.filter(({ type }) => type !== DATA_UNWANTED);
+  const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
+  const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
+  const status = { ...own, ...fields, observedGeneration: generation, conditions };
+  if (isDeepStrictEqual(status, { ...own, conditions: before })) return object;
+  return executeApply(
+    client,
+    applyStatus(GUEST_SNAPSHOTS, { metadata: identityOf(object), status }, agentManager(node)),
+  );
+}
+
+/**
+ * The targets of the jobs that have the set, and those that lack it. A run sends all sets that are older than its own.
+ * @param sets those of this node, the oldest first
+ */
+export function reachOf(
+  set: ConsistentSet,
+  sets: readonly ConsistentSet[],
+  jobs: readonly ReplicationJob[],
+  node: string,
+) {
+  const later = new Set(sets.slice(sets.indexOf(set)).map(({ name }) => name));
+  const known = new Set(sets.map(({ name }) => name));
+  // The newest snapshot of a copy may be gone here. Then only the clock is left.
+  const has = jobs
+    .flatMap(({ status }) => status?.copies ?? [])
+    .filter(({ snapshotName = "", creationTime }) =>
+      known.has(snapshotName) ? later.has(snapshotName) : Date.parse(creationTime) > set.createdAt * 1000,
+    )
+    .map(({ nodeName }) => nodeName);
+  const nodeNames = [...new Set([node, ...has])].sort();
+  const targets = jobs.map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
+  return { nodeNames, lacking: targets.filter((target) => !nodeNames.includes(target)) };
+}
+
+export function replicated({ nodeNames, lacking }: ReturnType<typeof reachOf>): Finding {
+  const type = "Replicated";
+  if (lacking.length > 0)
+    return { type, status: "False", reason: "Pending", message: `the next run takes it to ${lacking.join(", ")}` };
+  if (nodeNames.length === 1)
+    return { type, status: "False", reason: "NoJob", message: "the guest has no ReplicationJob" };
+  return { type, status: "True", reason: "Replicated", message: `it is on ${nodeNames.join(", ")}` };
+}

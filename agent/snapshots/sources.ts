@@ -1,0 +1,236 @@
+/** The first disks of a Guest with `spec.source`. They are made as soon as it has a node, and it starts only when all are there. */
+import {
+  agentManager,
+  DRILL_LABEL,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  type Guest,
+  type GuestSourceStatus,
+  hadDisks,
+  volumesOf,
+} from "../../crds/index.ts";
+import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { type GuestWatch, guestDefinition, StartRefused, vmidOf } from "../guests/index.ts";
+import type { VolumeRef } from "../storage/index.ts";
+import { runGuestQueue } from "./guest-queue.ts";
+import type { SnapshotParts } from "./parts.ts";
+import { vmidOfSet } from "./records.ts";
+import { requireNoRestore } from "./restore-journal.ts";
+
+const FOLDER = "/var/lib/quorate/sources";
+/** The block size of a zvol, to which its size is rounded up. */
+const ZVOL_BLOCK_BYTES = 16_384;
+
+export interface GuestSourcesOptions extends Omit<SnapshotParts, "claim" | "drivers" | "owner"> {
+  readonly guests: Pick<GuestWatch, "here" | "holds">;
+}
+
+/** On the host, for as long as the Guest object exists. It tells what a crash has left, and that finished disks must never be made again. */
+interface Fill {
+  /** When the data were taken, RFC 3339. */
+  readonly dataTime?: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly volumes: readonly VolumeRef[];
+  /** The names of those that the source has. */
+  readonly filled: readonly string[];
+  /** The volumes of the source, which may be open. */
+  readonly from: readonly VolumeRef[];
+  readonly isDone: boolean;
+  /** Of a drill: the disks go with the object. */
+  readonly isTemporary: boolean;
+}
+
+export class GuestSources {
+  readonly #options: GuestSourcesOptions;
+  /** By the uid of the Guest. */
+  readonly #fills = new Map<string, Fill>();
+
+  constructor(options: GuestSourcesOptions) {
+    this.#options = options;
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    const words = () => {
+      const guests = this.#options.caches.guests().filter(({ spec }) => spec.source !== undefined);
+      return new Map([
+        ...[...this.#fills.keys()].map((uid) => [uid, "gone"] as const),
+        ...guests.map(({ metadata: { uid = "", generation, labels }, status }) => {
+          return [uid, JSON.stringify([generation, labels, status?.nodeName, status?.vmid, status?.volumes])] as const;
+        }),
+      ]);
+    };
+    const reconcile = (uid: string, stopping: AbortSignal) => this.#reconcile(uid, stopping);
+    return runGuestQueue(this.#options, { name: "sources", prepare: () => this.#load(), words, reconcile }, signal);
+  }
+
+  /** Call it before each start. @throws StartRefused while the guest's disks are being filled or restored */
+  async requireDisks(guest: Guest): Promise<void> {
+    const { metadata, spec, status } = guest;
+    await requireNoRestore(this.#options.host, vmidOf(guest)).catch((error: unknown) => {
+      throw new StartRefused("Restoring", classify(error).message);
+    });
+    const fill = this.#fills.get(metadata.uid ?? "");
+    if (fill?.isDone !== false && (spec.source === undefined || hadDisks(guest))) return;
+    const why = status?.source?.message ?? "they are being filled";
+    throw new StartRefused("SourceNotReady", `Guest "${metadata.name}" waits for its disks from spec.source: ${why}`);
+  }
+
+  async #load(): Promise<void> {
+    const { host, namespace } = this.#options;
+    for (const file of await host.folders.list(FOLDER)) {
+      if (!file.startsWith(`${namespace}.`) || !file.endsWith(".json")) continue;
+      const fill = JSON.parse(String(await host.readFile(`${FOLDER}/${file}`))) as Fill;
+      this.#fills.set(fill.uid, fill);
+    }
+  }
+
+  async #reconcile(uid: string, signal: AbortSignal): Promise<void> {
+    const { caches, node } = this.#options;
+    const guest = caches.guests().find(({ metadata }) => metadata.uid === uid);
+    const fill = this.#fills.get(uid);
+    if (guest === undefined) return fill && this.#forget(fill);
+    const isWanted = guest.spec.source !== undefined && guest.status?.nodeName === node && !hadDisks(guest);
+    if (fill?.isDone === false) await this.#undo(fill);
+    // Somebody keeps the clone of a drill.
+    else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
+      await this.#keep({ ...fill, isTemporary: false });
+    if (!isWanted || guest.status?.vmid === undefined) return;
+    try {
+      if (fill?.isDone !== true && guest.status.source === undefined) await this.#say(guest, { state: "Filling" });
+      await this.#finish(guest, fill?.isDone === true ? fill : await this.#fill(guest, signal));
+    } catch (error) {
+      signal.throwIfAborted();
+      const { reason, message, class: kind } = classify(error);
+      const state = kind === "transient" ? "Filling" : "Failed";
+      await this.#say(guest, { state, reason, message: message.slice(0, 1024) });
+      throw error;
+    }
+  }
+
+  /** With its volumes in its status, it is a stopped guest like any other: its disks count as its newest data, and are replicated and moved. */
+  async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
+    const guest = await this.#say(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
+    const volumes = volumesOf(guest)
+      .filter(({ name }) => filled.includes(name))
+      .map(({ name, storageName, size }) => ({ name, storageName, size }));
+    await this.#options.guests.holds({ ...guest, status: { ...guest.status, volumes } }, false);
+  }
+
+  async #fill(guest: Guest, signal: AbortSignal): Promise<Fill> {
+    const { namespace, sets } = this.#options;
+    const { name, uid = "", labels } = guest.metadata;
+    const { volumes } = guestDefinition(guest, namespace);
+    const begun = { name, uid, volumes, isDone: false, isTemporary: labels?.[DRILL_LABEL] !== undefined };
+    // Disks that no record explains may have been used, though a status from a backup does not know it.
+    for (const ref of volumes)
+      if ((await this.#storage(ref).inspect([ref]))[0]?.exists === true)
+        throw new QuorateError("NameTaken", `volume "${ref.volume}" exists already; to use it, remove spec.source`);
+    const set = await this.#setOf(guest);
+    const filled = volumes.map(({ volume }) => volume).filter((name) => set.volumes.some((of) => of.volume === name));
+    if (filled.length === 0)
+      throw new QuorateError(
+        "DataMissing",
+        "spec.source has none of its volumes; give them the names that they have there",
+      );
+    const fill = await this.#keep({ ...begun, filled, from: set.volumes });
+    try {
+      const paths = await sets.open(set, userOf(fill));
+      for (const ref of volumes) {
+        signal.throwIfAborted();
+        const [from, image] = [set.volumes.find(({ volume }) => volume === ref.volume), paths.get(ref.volume)];
+        if (from === undefined || image === undefined) continue;
+        const storage = this.#storage(ref);
+        const block = image.startsWith("/dev/") ? ZVOL_BLOCK_BYTES : 1;
+        const sizeBytes = Math.ceil(ref.sizeBytes / block) * block;
+        if (fill.isTemporary && from.storage === ref.storage) await storage.snapshots?.link(ref, uid, from, set.name);
+        else await storage.ensureVolume(ref, { sizeBytes, image, guest: uid });
+      }
+    } finally {
+      await sets.close(fill.from, userOf(fill));
+    }
+    return this.#keep({ ...fill, dataTime: rfc3339(set.createdAt * 1000), isDone: true });
+  }
+
+  /** @throws QuorateError DataMissing */
+  async #setOf({ spec: { source: { snapshotName, copyOf } = {} } }: Guest) {
+    const { caches, client, namespace, node, sets, storages } = this.#options;
+    const newest = async (volumes: VolumeRef[], what: string, name?: string) => {
+      const all = await sets.list(volumes);
+      const set = all.findLast((one) => one.volumes.length === volumes.length && one.name === (name ?? one.name));
+      if (set !== undefined) return set;
+      throw new QuorateError("DataMissing", `${what} is not complete on ${node}; choose a node that has it`);
+    };
+    if (snapshotName !== undefined) {
+      const { status = {} } = (await client.get(GUEST_SNAPSHOTS, { namespace, name: snapshotName })) ?? {};
+      const vmid = vmidOfSet(status.snapshotName);
+      if (vmid === undefined)
+        throw new QuorateError("DataMissing", `there is no GuestSnapshot "${snapshotName}", or it is not taken yet`);
+      const volumes = (status.volumes ?? []).map(({ name, storageName }) => ({
+        vmid,
+        volume: name,
+        storage: storageName,
+      }));
+      return newest(volumes, `GuestSnapshot "${snapshotName}"`, status.snapshotName);
+    }
+    if (copyOf === undefined)
+      throw new QuorateError("NotSupported", "this agent does not know such a source; upgrade it");
+    const of = caches.guest(copyOf);
+    if (of === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${copyOf}"; correct spec.source`);
+    return newest(storages.localVolumes(of), `the copy of Guest "${copyOf}"`);
+  }
+
+  /** Its Guest is not in the cache. */
+  async #forget(fill: Fill): Promise<void> {
+    const { client, namespace, guests } = this.#options;
+    const guest = await client.get(GUESTS, { namespace, name: fill.name });
+    if (guest?.metadata.uid === fill.uid || (fill.isTemporary && guests.here().includes(fill.name)))
+      throw new QuorateError("Locked", `Guest "${fill.name}" is not gone yet, so its disks stay`);
+    await (fill.isTemporary || !fill.isDone ? this.#undo(fill) : this.#drop(fill));
+  }
+
+  /** Only for disks that no guest has run with, or a drill's. */
+  async #undo(fill: Fill): Promise<void> {
+    for (const ref of fill.volumes) {
+      const storage = this.#storage(ref);
+      if ((await storage.inspect([ref]))[0]?.guest === fill.uid) await storage.destroy?.(ref);
+    }
+    await this.#options.sets.close(fill.from, userOf(fill));
+    await this.#drop(fill);
+  }
+
+  async #keep(fill: Fill): Promise<Fill> {
+    await this.#options.host.writeFileAtomic(this.#file(fill), `${JSON.stringify(fill)}\n`, { mode: 0o600 });
+    this.#fills.set(fill.uid, fill);
+    return fill;
+  }
+
+  async #drop(fill: Fill): Promise<void> {
+    await this.#options.host.removeFile(this.#file(fill));
+    this.#fills.delete(fill.uid);
+  }
+
+  #file({ uid }: Fill): string {
+    return `${FOLDER}/${this.#options.namespace}.${uid}.json`;
+  }
+
+  #storage({ storage }: VolumeRef) {
+    const driver = this.#options.storages.of(storage);
+    if (driver?.snapshots !== undefined) return driver;
+    throw new QuorateError(
+      "StorageMissing",
+      `spec.source needs ZFS or Btrfs, and this node has no such storage "${storage}"`,
+    );
+  }
+
+  #say(guest: Guest, source: GuestSourceStatus): Promise<Guest> {
+    const { client, node } = this.#options;
+    const object = { metadata: identityOf(guest), status: { source } };
+    return executeApply(client, applyStatus(GUESTS, object, `${agentManager(node)}/source`));
+  }
+}
+
+function userOf({ uid }: Fill): string {
+  return `clone-${uid.slice(0, 8)}`;
+}

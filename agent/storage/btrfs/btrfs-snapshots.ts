@@ -1,0 +1,65 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import { writeDifferences } from "../../host/index.ts";
+import { DISK_FILE } from "../disk-file.ts";
+import { branchName } from "../kept-branches.ts";
+import { checkedLabel, checkedUid, type VolumeId, volumeName } from "../names.ts";
+import type { RestoreOrder, SnapshotAccess } from "../snapshot-access.ts";
+import type { BtrfsCli } from "./btrfs-cli.ts";
+import type { BtrfsKept } from "./btrfs-kept.ts";
+import { BtrfsVolume, STAGING } from "./btrfs-volume.ts";
+
+/** A version is read through a snapshot of it, which outlasts the version. */
+export class BtrfsSnapshots implements SnapshotAccess {
+  readonly #btrfs: BtrfsCli;
+  readonly #path: string;
+  readonly #kept: BtrfsKept;
+
+  constructor(btrfs: BtrfsCli, path: string, kept: BtrfsKept) {
+    this.#btrfs = btrfs;
+    this.#path = path;
+    this.#kept = kept;
+  }
+
+  async open(id: VolumeId, version: string, user: string): Promise<string> {
+    const view = this.#viewOf(id, user);
+    await this.#clone(id, version, view);
+    return `${view}/${DISK_FILE}`;
+  }
+
+  async close(id: VolumeId, user: string): Promise<void> {
+    await this.#btrfs.destroy(this.#viewOf(id, user));
+  }
+
+  /** In place: most of a new file would be sent again, even if it shares its blocks with the version. */
+  async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
+    const { host } = this.#btrfs;
+    const volume = this.#volume(id);
+    const record = await volume.require();
+    if (!(await host.folders.isThere(`${this.#path}/${branchName(id, keptAt)}`)))
+      await this.#kept.make(volume, record, record.versions.at(-1), keptAt, "Replaced");
+    await writeDifferences(host, `${volume.version(version)}/${DISK_FILE}`, disk, signal);
+  }
+
+  async link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void> {
+    const volume = this.#volume(to);
+    if ((await volume.read()) === undefined) await volume.make(checkedUid(guest));
+    if ((await volume.require()).guest === guest) await this.#clone(id, version, volume.live);
+  }
+
+  /** Writable, because a read-only snapshot would have the received UUID of the version, and `btrfs receive` could take it for its base. */
+  async #clone(id: VolumeId, version: string, to: string): Promise<void> {
+    const { folders } = this.#btrfs.host;
+    const of = this.#volume(id).version(version);
+    if (await folders.isThere(to)) return;
+    if (!(await folders.isThere(of))) throw new QuorateError("DataMissing", `${of} is not on this host`);
+    await this.#btrfs.snapshot(of, to, "Writable");
+  }
+
+  #volume(id: VolumeId): BtrfsVolume {
+    return new BtrfsVolume(this.#btrfs, this.#path, id);
+  }
+
+  #viewOf(id: VolumeId, user: string): string {
+    return `${this.#path}/${STAGING}/${volumeName(id)}.open-${checkedLabel("user of a snapshot", user)}`;
+  }
+}

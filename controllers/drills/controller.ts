@@ -1,0 +1,205 @@
+import {
+  DRILL_LABEL,
+  FAILOVER_TESTS,
+  type FailoverTest,
+  type FailoverTestStatus,
+  type Finding,
+  GUESTS,
+  type Guest,
+  MANAGERS,
+  type RunningDrill,
+} from "../../crds/index.ts";
+import { applyStatus, create, identityOf, patch, remove, rfc3339 } from "../../kube/index.ts";
+import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
+import { dueAfter } from "../replication/index.ts";
+import { apart, type Controller, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import { cloneOf, failed, nodeFor, unfit, type Verdict, verdictOf } from "./drill.ts";
+
+const DAY_MS = 86_400_000;
+const FIELDS = [
+  "observedGeneration",
+  "observedRunNow",
+  "nextScheduleTime",
+  "lastSuccessTime",
+  "cloneVmid",
+  "current",
+  "lastRun",
+] as const;
+
+export function drillsController(): Controller<never, Record<never, never>> {
+  return {
+    name: "drills",
+    reads: {
+      failoverTests: true,
+      guests: (guest) => (guest && isClone(guest) ? (guest.metadata.resourceVersion ?? "") : ""),
+    },
+    gather: {},
+    plan: (snapshot, _, { wallMs }) => planDrills(snapshot, wallMs),
+  };
+}
+
+/** All that a drill needs is in its status, so any leader can go on with it. A clone that no running drill names is removed. */
+export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; lookAgainMs: number | undefined } {
+  const tests = snapshot.failoverTests;
+  const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
+  // One at a time, so that drills take the room of one guest at most.
+  const next = running.length > 0 ? undefined : tests.find((test) => dueMs(test) <= wallMs);
+  const left = snapshot.guests.filter((guest) => isClone(guest) && !running.includes(guest.metadata.name));
+  const times = tests.map((test) => (test.status?.current ? deadline(test, test.status.current) : dueMs(test)));
+  const works = tests.map((test) => step(test, snapshot, test === next, wallMs));
+  return {
+    work: apart(...works, ...left.map(removal)),
+    lookAgainMs:
+      tests.length === 0 ? undefined : Math.min(600_000, ...times.filter((at) => at > wallMs).map((at) => at - wallMs)),
+  };
+}
+
+function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: number): Work {
+  const { metadata, spec, status = {} } = test;
+  const guestOf = (name: string) => snapshot.guests.find((each) => each.metadata.name === name);
+  const guest = guestOf(spec.guestName);
+  const problem = unfit(test, guest);
+  if (status.current === undefined) {
+    if (!begins) return show(test, status, wallMs);
+    const begun = { ...status, ...(spec.runNow !== undefined && { observedRunNow: spec.runNow }) };
+    const drill = {
+      startTime: rfc3339(wallMs),
+      cloneName: `${metadata.name}-${Math.floor(wallMs / 1000).toString(36)}`,
+    };
+    const place = problem ?? (guest === undefined ? {} : nodeFor(test, guest, snapshot, wallMs));
+    return "outcome" in place
+      ? end(test, begun, drill, place, undefined, wallMs)
+      : show(test, { ...begun, current: { ...drill, ...place } }, wallMs);
+  }
+  const drill = status.current;
+  const clone = guestOf(drill.cloneName);
+  const verdict =
+    problem ??
+    (clone !== undefined && !isClone(clone)
+      ? failed("NameTaken", `Guest "${drill.cloneName}" is no clone`)
+      : undefined) ??
+    (guest && verdictOf(test, guest, clone, wallMs >= deadline(test, drill)));
+  if (verdict !== undefined) return end(test, status, drill, verdict, clone, wallMs);
+  if (clone !== undefined || guest === undefined) return show(test, status, wallMs);
+  // A vmid is never given out twice, so drills would use up the range. But the disks of the last clone may still be there.
+  const isUsed =
+    status.lastRun?.reason === "NameTaken" ||
+    snapshot.guests.some((each) => each.status?.vmid === status.cloneVmid) ||
+    snapshot.inventories.some((node) => node.status?.disks?.some(({ vmid }) => vmid === status.cloneVmid));
+  const vmid = isUsed ? undefined : status.cloneVmid;
+  return create(GUESTS, cloneOf(test, guest, drill, vmid), MANAGERS.drills);
+}
+
+function end(
+  test: FailoverTest,
+  { current: _, ...status }: FailoverTestStatus,
+  { startTime }: RunningDrill,
+  verdict: Verdict,
+  clone: Guest | undefined,
+  wallMs: number,
+): Work {
+  const { nodeName, vmid, source } = clone?.status ?? {};
+  const seconds = (fromMs: number, toMs: number) => Math.max(0, Math.round((toMs - fromMs) / 1000));
+  const lastRun = {
+    startTime,
+    ...verdict,
+    seconds: seconds(Date.parse(startTime), wallMs),
+    ...(nodeName !== undefined && { nodeName }),
+    ...(source?.dataTime !== undefined && {
+      dataAgeSeconds: seconds(Date.parse(source.dataTime), Date.parse(startTime)),
+    }),
+  };
+  const passed = verdict.outcome === "Passed";
+  const ended = {
+    ...status,
+    lastRun,
+    ...(vmid && { cloneVmid: vmid }),
+    ...(passed && { lastSuccessTime: rfc3339(wallMs) }),
+  };
+  const event = passed
+    ? ({ type: "Normal", reason: "DrillPassed" } as const)
+    : ({ type: "Warning", reason: "DrillFailed" } as const);
+  return inOrder(show(test, ended, wallMs), tell(verdict.message, { regarding: test, action: "Test", ...event }));
+}
+
+/** On the revision that was seen: a cache that lags must not begin or end a drill twice. */
+function show(test: FailoverTest, { nextScheduleTime: _, ...status }: FailoverTestStatus, wallMs: number): Work {
+  const { generation = 0, resourceVersion = "" } = test.metadata;
+  const due = scheduled({ ...test, status });
+  const findings = [
+    readiness(status, "problem" in due ? due.problem : undefined),
+    freshness({ ...test, status }, wallMs),
+  ];
+  const wanted = {
+    ...status,
+    observedGeneration: generation,
+    ...("dueMs" in due && due.dueMs < Infinity && { nextScheduleTime: rfc3339(due.dueMs) }),
+    conditions: conditionsOf(findings, status.conditions, generation, rfc3339(wallMs)),
+  };
+  if (!ownStatusDiffers(test.status, wanted, FIELDS, ["Ready", "Fresh"])) return NOTHING;
+  return applyStatus(
+    FAILOVER_TESTS,
+    { metadata: { ...identityOf(test), resourceVersion }, status: wanted },
+    MANAGERS.drills,
+  );
+}
+
+function readiness({ lastRun }: FailoverTestStatus, problem: string | undefined): Finding {
+  const type = "Ready";
+  if (problem !== undefined) return { type, status: "False", reason: "InvalidSchedule", message: problem };
+  if (lastRun === undefined) return { type, status: "Unknown", reason: "NotRunYet", message: "no drill has ended yet" };
+  return {
+    type,
+    status: lastRun.outcome === "Passed" ? "True" : "False",
+    reason: lastRun.reason,
+    message: lastRun.message,
+  };
+}
+
+function freshness({ metadata, spec, status }: FailoverTest, wallMs: number): Finding {
+  const ageMs = wallMs - Date.parse(status?.lastSuccessTime ?? metadata.creationTimestamp ?? "");
+  const type = "Fresh";
+  if (spec.schedule !== undefined && ageMs > spec.maxAgeDays * DAY_MS)
+    return { type, status: "False", reason: "Stale", message: `no drill has passed for ${spec.maxAgeDays} days` };
+  return { type, status: "True", reason: "NotOverdue", message: "no drill is overdue" };
+}
+
+function scheduled({ metadata, spec: { schedule, timeZone }, status }: FailoverTest) {
+  if (schedule === undefined) return { dueMs: Infinity };
+  const last = status?.current?.startTime ?? status?.lastRun?.startTime ?? metadata.creationTimestamp;
+  return dueAfter({ schedule, timeZone }, Date.parse(last ?? ""));
+}
+
+function dueMs(test: FailoverTest): number {
+  const { spec, status } = test;
+  const isAsked = spec.runNow !== undefined && spec.runNow !== status?.observedRunNow;
+  if (isAsked || (spec.schedule === undefined && status?.lastRun === undefined)) return 0;
+  const due = scheduled(test);
+  return "dueMs" in due ? due.dueMs : Infinity;
+}
+
+function deadline({ spec }: FailoverTest, { startTime }: RunningDrill): number {
+  return Date.parse(startTime) + spec.timeoutSeconds * 1000;
+}
+
+/** Its agent destroys its disks when the object is gone. */
+function removal(clone: Guest): Work {
+  const { metadata, spec, status } = clone;
+  if (metadata.deletionTimestamp !== undefined) return NOTHING;
+  if (spec.runStrategy !== "Halted")
+    return patch(
+      GUESTS,
+      metadata,
+      { metadata: { uid: metadata.uid }, spec: { runStrategy: "Halted" } },
+      MANAGERS.drills,
+    );
+  // Deleting a Guest does not stop it, and a start may still be under way.
+  const isDown = ["Stopped", "Failed", undefined].includes(status?.state);
+  return isDown && ["Stopped", "Error", undefined].includes(status?.lifecycle?.state) ? remove(GUESTS, clone) : NOTHING;
+}
+
+/** A label alone must not get a real guest deleted. */
+function isClone({ metadata, spec }: Guest): boolean {
+  const test = metadata.labels?.[DRILL_LABEL];
+  return test !== undefined && metadata.name.startsWith(`${test}-`) && spec.source !== undefined;
+}

@@ -1,0 +1,126 @@
+/** One drill: where it runs, its clone, and its verdict. Pure. */
+import {
+  CLUSTER_UID,
+  CONSOLE_PRINTED,
+  CONSOLE_TEXT_ANNOTATION,
+  cloneSpec,
+  DRILL_LABEL,
+  dataByNode,
+  type EndedDrill,
+  type FailoverTest,
+  findCondition,
+  type Guest,
+  REQUEST_ANNOTATION,
+  type RunningDrill,
+  theCluster,
+  type Written,
+} from "../../crds/index.ts";
+import type { Snapshot } from "../runtime/index.ts";
+
+export type Verdict = Pick<EndedDrill, "outcome" | "reason" | "message">;
+
+export function failed(reason: string, message: string): Verdict {
+  return { outcome: "Failed", reason, message: message.slice(0, 1024) };
+}
+
+/** Why the guest cannot be tested as the spec says. */
+export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict | undefined {
+  if (guest === undefined)
+    return failed("GuestNotFound", `there is no Guest "${spec.guestName}"; correct spec.guestName`);
+  const { machine } = guest.spec;
+  if (machine === undefined)
+    return failed("NotSupported", `Guest "${spec.guestName}" is no machine, so it has no clones`);
+  if (machine.networks?.some(({ bridge }) => bridge === spec.bridge))
+    return failed("BridgeInUse", `the real guest is on bridge ${spec.bridge}; name a bridge that is cut off from it`);
+  if (spec.readiness.type === "GuestAgent" && machine.agent !== "Enabled")
+    return failed("NoGuestAgent", `Guest "${spec.guestName}" has no machine.agent; choose another spec.readiness`);
+  return undefined;
+}
+
+/** The node with the newest copy. */
+export function nodeFor(
+  { spec }: FailoverTest,
+  guest: Guest,
+  snapshot: Snapshot,
+  wallMs: number,
+): { nodeName?: string } | Verdict {
+  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  const names = snapshot.nodes
+    .filter((node) => findCondition(node, "AgentReady")?.status === "True")
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));
+  const jobs = snapshot.jobs.filter((job) => job.spec.guestName === spec.guestName);
+  const data = cluster && dataByNode(guest, names, { cluster, inventories: snapshot.inventories, jobs, wallMs });
+  const [best] = [...(data ?? [])]
+    .flatMap(([nodeName, of]) => ("rank" in of ? [{ nodeName, rank: of.rank }] : []))
+    .sort((a, b) => Number(b.rank > a.rank) - Number(a.rank > b.rank));
+  if (best !== undefined) return { nodeName: best.nodeName };
+  const where = spec.nodeName ?? "any other node that is online";
+  return failed("NoCopy", `Guest "${spec.guestName}" has no complete copy on ${where}; see its ReplicationJobs`);
+}
+
+export function cloneOf(
+  test: FailoverTest,
+  guest: Guest,
+  drill: RunningDrill,
+  vmid: number | undefined,
+): Written<Guest> {
+  const { name, namespace = "" } = test.metadata;
+  const { guestName, bridge, readiness } = test.spec;
+  const source = { copyOf: guestName };
+  const { readinessProbe: _, machine, ...spec } = cloneSpec(guest.spec, source) ?? guest.spec;
+  const { type, text, ...port } = readiness;
+  const networks =
+    bridge === undefined ? [] : (machine?.networks ?? []).map(({ vlan: _vlan, ...card }) => ({ ...card, bridge }));
+  return {
+    metadata: {
+      namespace,
+      name: drill.cloneName,
+      labels: { [DRILL_LABEL]: name },
+      // It is started once, on demand. With a run strategy, maintenance would move it.
+      annotations: {
+        [REQUEST_ANNOTATION]: "Start/drill",
+        ...(text !== undefined && { [CONSOLE_TEXT_ANNOTATION]: text }),
+      },
+    },
+    spec: {
+      ...spec,
+      ...(vmid !== undefined && { vmid }),
+      ...(drill.nodeName !== undefined && { initialNodeName: drill.nodeName }),
+      ...(type !== "Console" && { readinessProbe: { type, ...port, periodSeconds: 1 } }),
+      ...(machine !== undefined && { machine: { ...machine, networks } }),
+    },
+  };
+}
+
+/** Undefined: it is open. */
+export function verdictOf(
+  { spec }: FailoverTest,
+  guest: Guest,
+  clone: Guest | undefined,
+  isLate: boolean,
+): Verdict | undefined {
+  const { readiness, timeoutSeconds } = spec;
+  const { source, state, startTime, lifecycle, addresses = [] } = clone?.status ?? {};
+  const ready = findCondition(clone, "Ready");
+  if (source?.state === "Failed") return failed(source.reason ?? "SourceFailed", source.message ?? "");
+  const isReady = readiness.type === "Console" ? !!findCondition(clone, CONSOLE_PRINTED) : ready?.status === "True";
+  // An agent that does not know spec.source would start the clone with empty disks.
+  if (isReady && state === "Running" && source?.state === "Filled") {
+    const address = readiness.address ?? addresses[0] ?? "";
+    if (readiness.type === "TCP" && guest.status?.addresses?.includes(address))
+      return failed(
+        "AddressInUse",
+        `${address} is the real guest's, which may have answered; give the clone another one`,
+      );
+    return { outcome: "Passed", reason: "Passed", message: "the clone became ready" };
+  }
+  if (startTime !== undefined && state !== "Running" && ["Stopped", "Error"].includes(lifecycle?.state ?? ""))
+    return failed("NotReady", "the clone ended before it was ready: it may have crashed, or found nothing to boot");
+  if (!isLate) return undefined;
+  const isSilent = readiness.type === "Console" && state === "Running";
+  const why = isSilent
+    ? `its console has not printed ${JSON.stringify(readiness.text)}`
+    : (source?.message ?? ready?.message);
+  return failed("NotReady", `the clone was not ready within ${timeoutSeconds} s: ${why ?? "it was not started"}`);
+}

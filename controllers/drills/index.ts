@@ -1,0 +1,3 @@
+/** FailoverTests: clones of copies that are started, judged and removed. The only way in. */
+export { drillsController } from "./controller.ts";
+export { showDrills } from "./metrics.ts";

@@ -1,0 +1,22 @@
+/** Schedules of snapshots, backups and drills, which may be rarer than weekly. Pure. */
+import { classify } from "../../lib/errors.ts";
+import { nextRun } from "./calendar.ts";
+import { parseSchedule } from "./calendar-grammar.ts";
+
+/**
+ * When the schedule fires first after `lastMs`, in milliseconds since the epoch. If that is past, one run is due, however many were missed.
+ * `Infinity`: never again.
+ */
+export function dueAfter(
+  { schedule: text, timeZone = "UTC" }: { readonly schedule: string; readonly timeZone?: string | undefined },
+  lastMs: number,
+): { readonly dueMs: number } | { readonly problem: string } {
+  try {
+    const schedule = parseSchedule(text);
+    if (schedule.seconds.length > 1)
+      return { problem: `schedule ${JSON.stringify(text)} fires more often than once a minute; leave the seconds out` };
+    return { dueMs: (nextRun(schedule, lastMs / 1000, timeZone) ?? Infinity) * 1000 };
+  } catch (error) {
+    return { problem: classify(error).message };
+  }
+}

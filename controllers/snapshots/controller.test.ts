@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { retained } from "../../crds/index.ts";
+import { planSnapshots } from "./controller.ts";
+
+const NOW = Date.parse("2026-03-10T12:00:30Z");
+const ago = (seconds: number) => new Date(NOW - seconds * 1000).toISOString();
+const guest = {
+  metadata: { name: "web1" },
+  spec: { volumes: [{ name: "root" }] },
+  status: { nodeName: "n1", volumes: [{ name: "root" }] },
+};
+const snapshot = (name: string, metadata: object, status: object = {}) => ({
+  metadata: { name, finalizers: ["quorate.dev/snapshot"], ...metadata },
+  spec: { guestName: "web1" },
+  status: { nodeName: "n1", snapshotName: name, ...status },
+});
+
+function writes(world: object, staying?: string[]): string[] {
+  const all = {
+    self: { metadata: {} },
+    clusters: [{ metadata: { name: "lab" } }],
+    guests: [guest],
+    snapshotPolicies: [],
+    ...world,
+  };
+  const plan = planSnapshots(all as never, NOW, staying === undefined ? {} : { staying: new Set(staying) });
+  const flat = (work: object): string[] =>
+    "work" in work ? [work.work].flat().flatMap((one) => flat(one as object)) : [JSON.stringify(work)];
+  return flat(plan);
+}
+
+test("a snapshot is destroyed only when the API server confirms that it was deleted alone", () => {
+  const deleted = (seconds: number) => ({ guestSnapshots: [snapshot("a", { deletionTimestamp: ago(seconds) })] });
+  assert.deepEqual(writes(deleted(1)), []);
+  assert.match(writes(deleted(6)).join(), /needs/);
+  assert.deepEqual(writes(deleted(6), []), []);
+  assert.match(writes(deleted(6), ["web1"]).join(), /DataUnwanted/);
+  for (const gone of [{ guests: [] }, { clusters: [] }, { self: { metadata: { deletionTimestamp: ago(7) } } }]) {
+    const said = writes({ ...deleted(6), ...gone }).join();
+    assert.match(said, /"finalizers":\[\].*SnapshotLeft/);
+    assert.doesNotMatch(said, /DataUnwanted/);
+  }
+});
+
+test("a policy asks once for missed times, and a lost snapshot pushes no good one out", () => {
+  const made = (name: string, hours: number, status: string) =>
+    snapshot(
+      name,
+      { labels: { "quorate.dev/policy": "p" }, creationTimestamp: ago(hours * 3600) },
+      { creationTime: ago(hours * 3600), conditions: [{ type: "Ready", status }] },
+    );
+  const policy = {
+    metadata: { name: "p" },
+    spec: { guestSelector: {}, schedule: "hourly", timeZone: "UTC", retention: { last: 1 } },
+    status: { lastScheduleTime: ago(5 * 3600) },
+  };
+  const guestSnapshots = [made("old", 7, "True"), made("good", 6, "True"), made("lost", 5, "False")];
+  const said = writes({ guestSnapshots, snapshotPolicies: [policy] }).filter((one) => /"(create|delete)"/.test(one));
+  assert.deepEqual(
+    said.map((one) => /"name":"([^"]+)"/.exec(one)?.[1]),
+    ["web1.p.20260310-1200", "old"],
+  );
+});
+
+test("a retention keeps the newest of each period, in its time zone", () => {
+  const times = [
+    "2026-03-09T23:30Z",
+    "2026-03-09T10:00Z",
+    "2026-03-08T10:00Z",
+    "2026-03-02T10:00Z",
+    "2025-12-31T10:00Z",
+  ];
+  const kept = (rules: object, zone?: string) =>
+    [...retained(times, Date.parse, rules, zone)].map((one) => times.indexOf(one));
+  assert.deepEqual(kept({}), [0]);
+  assert.deepEqual(kept({ daily: 2 }), [0, 2]);
+  assert.deepEqual(kept({ daily: 2 }, "Europe/Vienna"), [0, 1]);
+  assert.deepEqual(kept({ weekly: 3 }), [0, 2, 4]);
+  assert.deepEqual(kept({ last: 2, yearly: 2 }), [0, 1, 4]);
+});

@@ -1,0 +1,95 @@
+/** The snapshots that a SnapshotPolicy asks for and deletes. Pure. */
+import {
+  type Finding,
+  findCondition,
+  GUEST_SNAPSHOTS,
+  type Guest,
+  type GuestSnapshot,
+  hadDisks,
+  isSelected,
+  MANAGERS,
+  POLICY_LABEL,
+  retained,
+  SNAPSHOT_POLICIES,
+  type SnapshotPolicy,
+  volumesOf,
+} from "../../crds/index.ts";
+import { applyStatus, create, identityOf, remove, rfc3339 } from "../../kube/index.ts";
+import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
+import { dueAfter } from "../replication/index.ts";
+import { apart, inOrder, NOTHING, type Work } from "../runtime/index.ts";
+
+export function planPolicy(
+  policy: SnapshotPolicy,
+  all: readonly Guest[],
+  objects: readonly GuestSnapshot[],
+  wallMs: number,
+): { work: Work; nextMs: number } {
+  const { metadata, spec, status } = policy;
+  const guests = all.filter(
+    (guest) => isSelected(spec.guestSelector, guest) && hadDisks(guest) && volumesOf(guest).length > 0,
+  );
+  const made = objects.filter(
+    (one) => one.metadata.labels?.[POLICY_LABEL] === metadata.name && !one.metadata.deletionTimestamp,
+  );
+  const byGuest = Map.groupBy(made, (one) => one.spec.guestName);
+  const ownOf = (guest: Guest) => byGuest.get(guest.metadata.name) ?? [];
+  // A time from a clock that was ahead must not hold up the schedule.
+  const lastMs = Math.min(wallMs, Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp ?? ""));
+  const due = dueAfter(spec, lastMs);
+  const isActive = "dueMs" in due && !spec.suspend;
+  const isDue = isActive && due.dueMs <= wallMs;
+  const next = isDue ? dueAfter(spec, wallMs) : due;
+  const nextMs = isActive && "dueMs" in next ? next.dueMs : Infinity;
+  // One that is not taken yet stands for the next too, so that a guest that is away collects none.
+  const isServed = (one: GuestSnapshot) =>
+    one.status?.snapshotName === undefined || (isDue && Date.parse(one.metadata.creationTimestamp ?? "") >= due.dueMs);
+  const asked = isDue
+    ? guests.filter((guest) => !ownOf(guest).some(isServed)).map((guest) => ask(policy, guest, wallMs))
+    : [];
+  const expired = isActive ? guests.flatMap((guest) => beyondRetention(policy, ownOf(guest))) : [];
+  const lastScheduleTime = isDue ? rfc3339(wallMs) : status?.lastScheduleTime;
+  const ready = readiness(policy, "problem" in due ? due.problem : undefined, guests.flatMap(ownOf));
+  const wanted = {
+    observedGeneration: metadata.generation ?? 0,
+    guests: guests.length,
+    ...(lastScheduleTime !== undefined && { lastScheduleTime }),
+    ...(nextMs < Infinity && { nextScheduleTime: rfc3339(nextMs) }),
+    conditions: conditionsOf([{ type: "Ready", ...ready }], status?.conditions, metadata.generation, rfc3339(wallMs)),
+  };
+  const fields = ["observedGeneration", "guests", "lastScheduleTime", "nextScheduleTime"] as const;
+  const shown = ownStatusDiffers(status, wanted, fields, ["Ready"])
+    ? applyStatus(SNAPSHOT_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.snapshots)
+    : NOTHING;
+  return {
+    work: apart(inOrder(apart(...asked), shown), ...expired.map((one) => remove(GUEST_SNAPSHOTS, one))),
+    nextMs,
+  };
+}
+
+function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, guest: Guest, wallMs: number): Work {
+  const guestName = guest.metadata.name;
+  const minute = rfc3339(wallMs).slice(0, 16).replaceAll(/[-:]/g, "").replace("T", "-");
+  const metadata = { namespace, name: `${guestName}.${policy}.${minute}`, labels: { [POLICY_LABEL]: policy } };
+  return create(GUEST_SNAPSHOTS, { metadata, spec: { guestName } }, MANAGERS.snapshots);
+}
+
+/** Only snapshots that can be restored count, so one that failed or is lost never pushes a good one out. */
+function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
+  const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
+  const kept = retained(good, ({ status }) => Date.parse(status?.creationTime ?? ""), spec.retention, spec.timeZone);
+  return good.filter((one) => !kept.has(one) && one.status?.restore?.state !== "Running");
+}
+
+function readiness(
+  { spec }: SnapshotPolicy,
+  problem: string | undefined,
+  own: readonly GuestSnapshot[],
+): Omit<Finding, "type"> {
+  if (problem !== undefined) return { status: "False", reason: "InvalidSchedule", message: problem };
+  if (spec.suspend) return { status: "False", reason: "Suspended", message: "spec.suspend is true" };
+  const failed = own.find((one) => !one.status?.snapshotName && findCondition(one, "Ready")?.status === "False");
+  if (failed === undefined) return { status: "True", reason: "Scheduled", message: "no snapshot has failed" };
+  const message = `GuestSnapshot "${failed.metadata.name}": ${findCondition(failed, "Ready")?.message}`;
+  return { status: "False", reason: "SnapshotFailed", message };
+}

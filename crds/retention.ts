@@ -1,0 +1,44 @@
+/** Which snapshots or backups a retention keeps. Pure. */
+
+/** Each rule keeps so many by itself, and what any rule keeps stays. Absent: none. */
+export interface KeepRules {
+  readonly last?: number;
+  readonly hourly?: number;
+  readonly daily?: number;
+  readonly weekly?: number;
+  readonly monthly?: number;
+  readonly yearly?: number;
+}
+
+const DAY_MS = 86_400_000;
+
+/**
+ * The items that stay. `daily: 7` keeps the newest item of each of the last 7 days that have one. The present time has no part in it, so a schedule
+ * that rests loses nothing. The newest item always stays.
+ * @param timeOf milliseconds since the epoch
+ * @param timeZone an IANA name, in which days begin. Weeks begin on Monday
+ */
+export function retained<T>(
+  items: readonly T[],
+  timeOf: (item: T) => number,
+  rules: KeepRules,
+  timeZone = "UTC",
+): Set<T> {
+  const newestFirst = items.toSorted((a, b) => timeOf(b) - timeOf(a));
+  // Swedish writes 2026-01-31 13:00.
+  const format = new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "short" });
+  const local = new Map(newestFirst.map((item) => [item, format.format(timeOf(item))]));
+  const newestOf = (count = 0, period: (time: string) => unknown) =>
+    [...Map.groupBy(newestFirst, (item) => period(local.get(item) ?? "")).values()]
+      .slice(0, count)
+      .flatMap((those) => those.slice(0, 1));
+  return new Set([
+    ...newestFirst.slice(0, Math.max(1, rules.last ?? 0)),
+    ...newestOf(rules.hourly, (time) => time.slice(0, 13)),
+    ...newestOf(rules.daily, (time) => time.slice(0, 10)),
+    // The epoch began on a Thursday.
+    ...newestOf(rules.weekly, (time) => Math.floor((Date.parse(time.slice(0, 10)) / DAY_MS + 3) / 7)),
+    ...newestOf(rules.monthly, (time) => time.slice(0, 7)),
+    ...newestOf(rules.yearly, (time) => time.slice(0, 4)),
+  ]);
+}

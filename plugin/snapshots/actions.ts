@@ -1,0 +1,192 @@
+import {
+  CLUSTER_NODES,
+  cloneSpec,
+  DATA_REMOVED,
+  definitionOf,
+  FAILOVER_TESTS,
+  findCondition,
+  GUEST_SNAPSHOTS,
+  GUESTS,
+  type GuestSnapshot,
+  type GuestSpec,
+  hadDisks,
+  type ResourceType,
+} from "../../crds/index.ts";
+import { type KubeObject, rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { duration } from "../age.ts";
+import { clock } from "../command-line.ts";
+import type { Connection } from "../connection.ts";
+import { notFound } from "../failures.ts";
+
+const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
+const LOOK_EVERY_MS = 500;
+
+async function read<T extends KubeObject>(
+  { client, namespace }: Connection,
+  type: ResourceType<T>,
+  name: string,
+): Promise<T> {
+  const object = await client.get(type, { namespace, name });
+  if (object === undefined) throw notFound(type.kind, type.plural, name, namespace);
+  return object;
+}
+
+/** Asks until `answer` has one. @param node whose agent must answer */
+async function until<T>(
+  { client, namespace }: Connection,
+  node: string | undefined,
+  answer: () => Promise<T | undefined>,
+): Promise<T> {
+  for (;;) {
+    const found = await answer();
+    if (found !== undefined) return found;
+    const agent = node && findCondition(await client.get(CLUSTER_NODES, { namespace, name: node }), "AgentReady");
+    if (agent && agent.status !== "True")
+      throw new QuorateError("NodeNotReady", `${node} is away or has no agent; the request stays until it is back`);
+    await clock.sleep(LOOK_EVERY_MS);
+  }
+}
+
+function refused(
+  name: string,
+  { reason = "NotRestored", message = "" }: { reason?: string; message?: string },
+): QuorateError {
+  return new QuorateError({ class: "user", reason }, `${name}: ${message}`);
+}
+
+export async function createSnapshot(
+  at: Connection,
+  guestName: string,
+  given?: string,
+  description?: string,
+): Promise<string> {
+  const { client, namespace } = at;
+  const guest = await read(at, GUESTS, guestName);
+  const name =
+    given ?? `${guestName}.${rfc3339(clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`;
+  const spec = { guestName, ...(description !== undefined && { description }) };
+  await client.create(GUEST_SNAPSHOTS, { metadata: { namespace, name }, spec }, AS_PLUGIN);
+  return until(at, guest.status?.nodeName, async () => {
+    const snapshot = await read(at, GUEST_SNAPSHOTS, name);
+    const ready = findCondition(snapshot, "Ready");
+    if (ready?.status === "True")
+      return `${name}: taken on ${snapshot.status?.nodeName} (${snapshot.status?.consistency})`;
+    if (ready === undefined || ready.reason === "Locked") return undefined;
+    // It would be taken whenever the cause is gone, which is not the moment that was asked for.
+    await client.delete(GUEST_SNAPSHOTS, { namespace, name });
+    throw refused(name, ready);
+  });
+}
+
+export async function deleteSnapshot(at: Connection, name: string): Promise<string> {
+  const { client, namespace } = at;
+  const { metadata, spec, status } = await read(at, GUEST_SNAPSHOTS, name);
+  const guest = await client.get(GUESTS, { namespace, name: spec.guestName });
+  await client.delete(GUEST_SNAPSHOTS, metadata, { uid: metadata.uid ?? "" });
+  return until(at, status?.nodeName, async () => {
+    const now = await client.get(GUEST_SNAPSHOTS, metadata);
+    if (now?.metadata.uid !== metadata.uid)
+      return `${name}: ${guest ? "destroyed" : "deleted; the disks of its guest keep it"}`;
+    const removed = findCondition(now, DATA_REMOVED);
+    return removed?.status === "False" ? `${name}: ${removed.message}` : undefined;
+  });
+}
+
+export async function restoreSnapshot(at: Connection, name: string, disksOnly: boolean): Promise<string> {
+  const { client, namespace } = at;
+  const snapshot = await read(at, GUEST_SNAPSHOTS, name);
+  const { guestName, restoreRequest = 0 } = snapshot.spec;
+  const guest = await read(at, GUESTS, guestName);
+  if (guest.status?.state !== "Stopped" && guest.status?.state !== "Failed")
+    throw new QuorateError(
+      "NotStopped",
+      `${guestName} is not stopped; first: kubectl quorate stop ${guestName} -n ${namespace}`,
+    );
+  const definition = disksOnly ? undefined : definitionOf(snapshot);
+  const request = Math.max(restoreRequest, snapshot.status?.restore?.request ?? 0) + 1;
+  const { uid } = snapshot.metadata;
+  await client.mergePatch(
+    GUEST_SNAPSHOTS,
+    snapshot.metadata,
+    { metadata: { uid }, spec: { restoreRequest: request } },
+    AS_PLUGIN,
+  );
+  const said = await until(at, guest.status.nodeName, async () => {
+    const { restore } = (await read(at, GUEST_SNAPSHOTS, name)).status ?? {};
+    if (restore === undefined || restore.request < request || restore.message === undefined) return undefined;
+    if (restore.state !== "Succeeded") throw refused(name, restore);
+    return `${guestName}: ${restore.message}`;
+  });
+  if (definition === undefined) return said;
+  const { spec } = await read(at, GUESTS, guestName);
+  const change = {
+    metadata: { uid: guest.metadata.uid },
+    spec: mergePatchOf(hardwareOf(spec), hardwareOf(definition)),
+  };
+  await client.mergePatch(GUESTS, guest.metadata, change, AS_PLUGIN);
+  return `${said}\n${guestName}: its machine, resources and readiness probe are as in ${name}`;
+}
+
+/** Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot. */
+function hardwareOf({ machine, resources, readinessProbe }: GuestSpec): object {
+  return { machine: machine && { ...machine, stateGeneration: undefined }, resources, readinessProbe };
+}
+
+/** The JSON merge patch from one value to the other. */
+function mergePatchOf(from: unknown, to: unknown): unknown {
+  const isMap = (value: unknown): value is Record<string, unknown> =>
+    typeof value === "object" && !!value && !Array.isArray(value);
+  if (!isMap(from) || !isMap(to)) return to ?? null;
+  const changed = Object.keys({ ...from, ...to }).filter((key) => from[key] !== to[key]);
+  return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
+}
+
+export async function clone(
+  at: Connection,
+  snapshotName: string,
+  name: string,
+  flags: { node?: string; start: boolean },
+): Promise<string> {
+  const { client, namespace } = at;
+  const snapshot = await read(at, GUEST_SNAPSHOTS, snapshotName);
+  const definition = definitionOf(snapshot) ?? (await read(at, GUESTS, snapshot.spec.guestName)).spec;
+  const spec = cloneSpec(definition, { snapshotName });
+  if (spec === undefined)
+    throw new QuorateError("NotSupported", `${snapshotName} is of no machine, so it has no clones`);
+  const initialNodeName = nodeWith(snapshot, flags.node);
+  const wishes = { initialNodeName, ...(flags.start && { runStrategy: "Always" as const }) };
+  await client.create(GUESTS, { metadata: { namespace, name }, spec: { ...spec, ...wishes } }, AS_PLUGIN);
+  return until(at, initialNodeName, async () => {
+    const guest = await read(at, GUESTS, name);
+    const { source, nodeName } = guest.status ?? {};
+    const ready = findCondition(guest, "Ready");
+    // A new guest first waits a moment for the agents, which is no problem.
+    if (nodeName === undefined && ready?.message.includes("spec.initialNodeName")) throw refused(name, ready);
+    if (source?.state === "Failed") throw refused(name, source);
+    return hadDisks(guest) ? `${name}: made from ${snapshotName} on ${initialNodeName}` : undefined;
+  });
+}
+
+function nodeWith({ metadata, status }: GuestSnapshot, wished: string | undefined): string {
+  const nodes = status?.nodeNames ?? [];
+  const node = wished ?? status?.nodeName ?? "";
+  if (nodes.includes(node)) return node;
+  throw new QuorateError(
+    "DataMissing",
+    `${metadata.name} is on ${nodes.join(", ") || "no node"}; a clone is made where it is`,
+  );
+}
+
+export async function runDrill(at: Connection, name: string): Promise<string> {
+  const { metadata } = await read(at, FAILOVER_TESTS, name);
+  const runNow = new Date(clock.wallMs()).toISOString();
+  await at.client.mergePatch(FAILOVER_TESTS, metadata, { spec: { runNow } }, AS_PLUGIN);
+  const run = await until(at, undefined, async () => {
+    const { spec, status } = await read(at, FAILOVER_TESTS, name);
+    return status?.observedRunNow === spec.runNow && status?.current === undefined ? status?.lastRun : undefined;
+  });
+  if (run.outcome === "Failed") throw refused(name, run);
+  const age = duration((run.dataAgeSeconds ?? 0) * 1000);
+  return `${name}: passed on ${run.nodeName} after ${duration(run.seconds * 1000)}; its data were ${age} old`;
+}
