@@ -209,6 +209,7 @@ function snapshotParts(
   const snapshots = nodeSnapshots({
     ...{ ...options, ...given },
     turns: (vmid) => SourceTurns.of(options.host, vmid),
+    sendLast: (guest, signal) => given.replication.sendLast(given.guests.latest(guest), signal),
     claim: (name, of) => given.replication.claimForSet(name, of),
     owner,
   });

@@ -3,6 +3,7 @@ import {
   type Ability,
   isNeeded,
   isOwnerId,
+  isUserId,
   type JobId,
   neededBy,
   type Others,
@@ -281,7 +282,10 @@ export function planCleanup(
   const orphan = (version: Version) =>
     isAnotherJobs(version, job) && !isOwnerId(version.job) && jobs?.includes(version.job ?? "") === false;
   const stale = (version: Version) =>
-    (jobs !== undefined || isOwnerId(version.job)) && isAnotherJobs(version, job) && !onSource.has(version.id);
+    !isUserId(version.job) &&
+    (jobs !== undefined || isOwnerId(version.job)) &&
+    isAnotherJobs(version, job) &&
+    !onSource.has(version.id);
   const olderOnSource = before(source.versions, base);
   const olderOnTarget = before(target.versions, base);
   const inGrid = keptByGrids(job, source, target, retention);

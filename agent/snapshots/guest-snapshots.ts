@@ -47,7 +47,7 @@ export class GuestSnapshots {
     this.#watched.subscribe((key) => {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;
-      if (object !== undefined && set !== undefined && isUnwanted(object))
+      if (object !== undefined && set !== undefined && isUnwanted(object) && this.#isOfItsGuest(object))
         this.#unwanted.set(set, { ...recordOf(object, set), isUnwanted: true });
     });
   }
@@ -67,6 +67,11 @@ export class GuestSnapshots {
     await this.#watched.stop();
   }
 
+  /** The agent of one guest must not get the snapshots of another destroyed. */
+  #isOfItsGuest({ spec, status }: GuestSnapshot): boolean {
+    return vmidOfSet(status?.snapshotName) === this.#parts.caches.guest(spec.guestName)?.status?.vmid;
+  }
+
   #words(): Map<string, string> {
     const { caches } = this.#parts;
     const objects = Map.groupBy(this.#watched.list(), ({ spec }) => spec.guestName);
@@ -83,7 +88,16 @@ export class GuestSnapshots {
       // Not the message of a failure: it may differ with each try, which would then follow at once.
       const versions = own.map((object) => {
         const { metadata, status: of } = object;
-        return [metadata.uid, metadata.generation, metadata.labels, of?.nodeName, of?.snapshotName, isUnwanted(object)];
+        return [
+          metadata.uid,
+          metadata.generation,
+          metadata.labels,
+          of?.nodeName,
+          of?.snapshotName,
+          isUnwanted(object),
+          of?.restore?.request,
+          of?.restore?.state,
+        ];
       });
       return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, versions, copies]);
     };
@@ -105,10 +119,10 @@ export class GuestSnapshots {
       look.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
     const attempt = (work: Promise<unknown>) => work.catch((error: unknown) => failures.push(error));
-    await attempt(restoreAsAsked(this.#parts, guest, look.objects, signal));
+    await attempt(restoreAsAsked(this.#parts, guest, look.objects, this.#records, signal));
     await this.#remember(look);
     for (const record of this.#records.of(vmidOf(guest))) await attempt(this.#tidy(look, record));
-    for (const i of look.objects.keys()) if (isOwner) await attempt(this.#bring(look, i));
+    for (const i of look.objects.keys()) if (isOwner) await attempt(this.#bring(look, i, signal));
     if (isOwner) await attempt(this.#recreate(look));
     if (failures.length > 0) throw failures[0];
   }
@@ -116,7 +130,7 @@ export class GuestSnapshots {
   async #remember({ guest, objects }: Look): Promise<void> {
     for (const object of objects) {
       const set = object.status?.snapshotName;
-      if (set === undefined || isUnwanted(object) || this.#unwanted.has(set)) continue;
+      if (set === undefined || !this.#isOfItsGuest(object) || isUnwanted(object) || this.#unwanted.has(set)) continue;
       if (this.#records.get(set)?.isUnwanted !== true) await this.#records.keep(recordOf(object, set, object.status));
     }
     for (const [set, record] of this.#unwanted) {
@@ -141,7 +155,7 @@ export class GuestSnapshots {
     await this.#records.forget(set);
   }
 
-  async #bring(look: Look, i: number): Promise<void> {
+  async #bring(look: Look, i: number, signal: AbortSignal): Promise<void> {
     const { node } = this.#parts;
     let object = look.objects[i];
     if (object?.status?.nodeName !== node) return;
@@ -150,7 +164,7 @@ export class GuestSnapshots {
       if (isUnwanted(object)) return await this.#destroy(look, object);
       if (object.metadata.deletionTimestamp !== undefined) return;
       if (object.status.snapshotName === undefined) {
-        const { set, facts } = this.#earlier(look, object) ?? (await this.#take(look, object));
+        const { set, facts } = this.#earlier(look, object) ?? (await this.#take(look, object, signal));
         object = { ...object, status: { ...object.status, snapshotName: set, ...facts } };
         look.objects[i] = object;
       }
@@ -178,12 +192,13 @@ export class GuestSnapshots {
       ({ name }) =>
         vmidOfSet(name) === vmidOf(guest) &&
         isFree(name) &&
+        isKept(this.#records.get(name)) &&
         (found === undefined ? this.#records.get(name)?.name === metadata.name : name === found),
     );
     return set && { set: set.name, facts: this.#records.get(set.name)?.facts ?? factsOf(set) };
   }
 
-  async #take(look: Look, object: GuestSnapshot): Promise<{ set: string; facts: Facts }> {
+  async #take(look: Look, object: GuestSnapshot, signal: AbortSignal): Promise<{ set: string; facts: Facts }> {
     const { claim, drivers, namespace, node, sets, storages } = this.#parts;
     const { guest } = look;
     const { name } = guest.metadata;
@@ -204,6 +219,7 @@ export class GuestSnapshots {
     const facts = { ...factsOf(set), ...(consistency && { consistency }), definition: { ...guest.spec } };
     await this.#records.keep(recordOf(object, set.name, facts));
     look.sets.push(set);
+    if (await order.isAtRest()) await this.#parts.sendLast(guest, signal);
     return { set: set.name, facts };
   }
 
@@ -236,7 +252,7 @@ export class GuestSnapshots {
         status?.snapshotName === undefined
           ? metadata.annotations?.[FOUND_ANNOTATION] === set || metadata.name === record?.name
           : status.snapshotName === set;
-      if (vmidOfSet(set) === undefined || objects.some(isNamed) || (record && !record.facts)) continue;
+      if (vmidOfSet(set) === undefined || objects.some(isNamed) || !isKept(record)) continue;
       const isFree = record !== undefined && this.#watched.get(`${namespace}/${record.name}`) === undefined;
       const metadata = {
         namespace,
@@ -248,6 +264,11 @@ export class GuestSnapshots {
       await client.create(GUEST_SNAPSHOTS, { metadata, spec }, { fieldManager: agentManager(node) });
     }
   }
+}
+
+/** Its set is neither interrupted nor to be destroyed, as far as this host knows. */
+function isKept(record: SnapshotRecord | undefined): boolean {
+  return record === undefined || (record.facts !== undefined && record.isUnwanted !== true);
 }
 
 function ofAnyGuest({ guest: _, ...ref }: GuestVolume): GuestVolume {

@@ -20,6 +20,8 @@ export interface SnapshotParts
   readonly drivers: Pick<Guests, "quiesce">;
   /** Keeps the guest from moving. Undefined: not now. */
   readonly claim: (guest: string, owner: SetOwner) => (() => void) | undefined;
+  /** Sends a stopped guest's disks to its copies. Nothing else would before the next scheduled run, not even a shutdown. Never throws. */
+  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
   readonly owner: () => {
     isAtRest(guest: Guest): Promise<boolean>;
     whileStopped(guest: string, work: () => Promise<void>): Promise<void>;

@@ -1,6 +1,6 @@
 /** Every host keeps what the GuestSnapshots say, so that their names and definitions outlast the objects. */
 import { isDeepStrictEqual } from "node:util";
-import { type GuestSnapshot, type GuestSnapshotStatus, POLICY_LABEL } from "../../crds/index.ts";
+import { type GuestSnapshot, type GuestSnapshotStatus, POLICY_LABEL, type SnapshotRestore } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 
 const FOLDER = "/var/lib/quorate/snapshots";
@@ -17,6 +17,8 @@ export interface SnapshotRecord {
   readonly policy?: string;
   /** Absent: it is being taken, or that was interrupted. */
   readonly facts?: Facts;
+  /** The answer to the highest request so far. A manifest that is applied again must not restore again. */
+  readonly restore?: SnapshotRestore;
   /** It is to be destroyed on this host. */
   readonly isUnwanted?: true;
 }
@@ -27,12 +29,21 @@ export function vmidOfSet(set: string | undefined): number | undefined {
   return vmid === undefined ? undefined : Number(vmid);
 }
 
-export function recordOf({ metadata, spec }: GuestSnapshot, set: string, from?: Facts): SnapshotRecord {
+export function recordOf({ metadata, spec, status }: GuestSnapshot, set: string, from?: Facts): SnapshotRecord {
   const policy = metadata.labels?.[POLICY_LABEL];
   const { creationTime, consistency, volumes, definition } = from ?? {};
   const facts = from && { creationTime, consistency, volumes, definition };
   // Through JSON, which leaves out what is not known.
-  return JSON.parse(JSON.stringify({ name: metadata.name, set, description: spec.description, policy, facts }));
+  return JSON.parse(
+    JSON.stringify({
+      name: metadata.name,
+      set,
+      description: spec.description,
+      policy,
+      facts,
+      restore: status?.restore,
+    }),
+  );
 }
 
 export class SnapshotRecords {
@@ -65,7 +76,9 @@ export class SnapshotRecords {
     return this.#known.get(set);
   }
 
-  async keep(record: SnapshotRecord): Promise<void> {
+  async keep(given: SnapshotRecord): Promise<void> {
+    const { restore } = this.#known.get(given.set) ?? {};
+    const record = restore && restore.request > (given.restore?.request ?? 0) ? { ...given, restore } : given;
     if (vmidOfSet(record.set) === undefined || isDeepStrictEqual(record, this.#known.get(record.set))) return;
     await this.#host.writeFileAtomic(this.#file(record.set), `${JSON.stringify(record)}\n`, { mode: 0o600 });
     this.#known.set(record.set, record);

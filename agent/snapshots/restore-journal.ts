@@ -14,6 +14,8 @@ export interface RestoreJournal {
   readonly keptAt: number;
   /** The `spec.restoreRequest` that asked for it. */
   readonly request?: number;
+  /** The guest has gone on elsewhere, so the restore is never completed. Disks with the stamp of this run are still the mixture. */
+  readonly abandonedInRun?: number;
 }
 
 export function journalFile(vmid: number): string {

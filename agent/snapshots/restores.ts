@@ -4,7 +4,8 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
-import { journalFile, type RestoreJournal, readJournal } from "./restore-journal.ts";
+import type { SnapshotRecords } from "./records.ts";
+import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
 import { say } from "./snapshot-status.ts";
 
 /** @param objects the guest's, as the API server has them now @throws QuorateError a restore has begun, and is not complete yet */
@@ -12,9 +13,10 @@ export async function restoreAsAsked(
   parts: SnapshotParts,
   guest: Guest,
   objects: GuestSnapshot[],
+  records: Pick<SnapshotRecords, "get">,
   signal: AbortSignal,
 ): Promise<void> {
-  const { host, node, sets, owner } = parts;
+  const { host, node, sets, owner, sendLast } = parts;
   const answer = async (i: number, restore: SnapshotRestore) => {
     const object = objects[i];
     if (object?.status?.nodeName === node) objects[i] = await say(parts, object, { restore });
@@ -23,11 +25,10 @@ export async function restoreAsAsked(
     const { set, request = 0 } = journal;
     const i = objects.findIndex(({ status }) => status?.snapshotName === set);
     const volumes = journal.volumes.map((ref) => ({ ...ref, guest: guest.metadata.uid ?? "" }));
-    const message = `restored: ${volumes.map(({ volume }) => volume).join(", ")}; their earlier content is kept as RecoveryPoints`;
     try {
       await sets.restore({ ...journal, volumes }, signal, {
         begun: async () => objects[i]?.status?.restore?.request === request || answer(i, { request, state: "Running" }),
-        done: () => answer(i, { request, state: "Succeeded", message }),
+        done: () => answer(i, { request, state: "Succeeded" }),
       });
     } catch (error) {
       const stuck = `${classify(error).message}. It is tried again; to give it up with mixed disks, remove ${journalFile(journal.vmid)} on ${node}`;
@@ -36,10 +37,12 @@ export async function restoreAsAsked(
     }
   };
   const left = await readJournal(host, vmidOf(guest));
-  // A guest that has run elsewhere since went on from a copy, which never had half a restore.
-  if (left !== undefined && (guest.status?.lastNodeName ?? node) !== node)
-    await host.removeFile(journalFile(left.vmid));
-  else if (left !== undefined) await owner().whileStopped(guest.metadata.name, () => complete(left));
+  const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
+  if (left !== undefined && !isAbandoned) await owner().whileStopped(guest.metadata.name, () => complete(left));
+  for (const [i, { status }] of objects.entries()) {
+    const { restore } = records.get(status?.snapshotName ?? "") ?? {};
+    if (restore !== undefined && restore.request > (status?.restore?.request ?? 0)) await answer(i, restore);
+  }
   for (const [i, object] of objects.entries()) {
     const { restoreRequest: request = 0 } = object.spec;
     const { restore, nodeName } = object.status ?? {};
@@ -50,10 +53,31 @@ export async function restoreAsAsked(
       await journalFor(parts, guest, object);
       await owner().whileStopped(guest.metadata.name, async () => complete(await journalFor(parts, guest, object)));
     } catch (error) {
-      if (signal.aborted || (await readJournal(host, vmidOf(guest))) !== undefined) throw error;
+      if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest))) !== undefined)) throw error;
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
     }
   }
+  // The message comes last, when a failover would no longer undo the restore.
+  for (const [i, { status: { restore, nodeName, volumes = [] } = {} }] of objects.entries()) {
+    if (nodeName !== node || restore?.state !== "Succeeded" || restore.message !== undefined) continue;
+    await sendLast(guest, signal);
+    const names = volumes.map(({ name }) => name).join(", ");
+    await answer(i, { ...restore, message: `restored: ${names}; their earlier content is kept as RecoveryPoints` });
+  }
+}
+
+/** A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the mixture here. */
+async function abandon({ host, node, storages }: SnapshotParts, guest: Guest, left: RestoreJournal): Promise<boolean> {
+  if (left.abandonedInRun === undefined && (guest.status?.lastNodeName ?? node) === node) return false;
+  const runs: number[] = [];
+  for (const ref of storages.localVolumes(guest)) {
+    const [state] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
+    if (state?.exists === true && state.replicaOf === undefined) runs.push(state.stamp?.run ?? 0);
+  }
+  const abandonedInRun = left.abandonedInRun ?? runs[0] ?? 0;
+  if (!runs.includes(abandonedInRun)) await host.removeFile(journalFile(left.vmid));
+  else if (left.abandonedInRun === undefined) await writeJournal(host, { ...left, abandonedInRun });
+  return true;
 }
 
 /** @throws QuorateError NotRestored */

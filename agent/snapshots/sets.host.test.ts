@@ -135,9 +135,12 @@ describe("the sets of a user", anyStorage, () => {
     assert.deepEqual(await sums(n2), set(1).sums);
   });
 
-  it("leave the copy once the guest's own disks lack them", async () => {
-    await setsOn(lab.n2).release(volumes, set(0).name);
+  it("stay on the copy when the guest's own disks lack them, unlike those of backups", async () => {
+    const ofBackups = async (node: TestNode) =>
+      (await snapshots(node, data)).filter((name) => name.includes("-backup-"));
+    for (const name of [set(0).name, ...(await ofBackups(lab.n2))]) await setsOn(lab.n2).release(volumes, name);
+    assert.equal((await ofBackups(lab.n1)).length, 1);
     succeeded(await run(lab.n2, lab.n1));
-    for (const node of [lab.n1, lab.n2]) assert.deepEqual(await ofUser(node), [set(1).name, set(2).name]);
+    assert.deepEqual([await ofUser(lab.n1), await ofBackups(lab.n1)], [taken.map(({ name }) => name), []]);
   });
 });

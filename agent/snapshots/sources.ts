@@ -22,7 +22,7 @@ const FOLDER = "/var/lib/quorate/sources";
 /** The block size of a zvol, to which its size is rounded up. */
 const ZVOL_BLOCK_BYTES = 16_384;
 
-export interface GuestSourcesOptions extends Omit<SnapshotParts, "claim" | "drivers" | "owner"> {
+export interface GuestSourcesOptions extends Omit<SnapshotParts, "claim" | "drivers" | "owner" | "sendLast"> {
   readonly guests: Pick<GuestWatch, "here" | "holds">;
 }
 

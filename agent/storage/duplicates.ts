@@ -3,7 +3,7 @@
  * lacks, so they are not worth a recovery point.
  */
 import type { VolumeState } from "./driver.ts";
-import type { JobId } from "./names.ts";
+import { isUserId, type JobId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { Version, VersionRef } from "./version.ts";
 
@@ -22,6 +22,7 @@ export async function discardDuplicates(
   base: VersionRef,
 ): Promise<boolean> {
   const later = after(state, base);
+  if (later.some((version) => isUserId(version.job))) return false;
   for (const version of later)
     if (version.job === undefined || (await storage.isSame?.(state.id, base, version)) !== true) return false;
   return later.length > 0 && (await storage.discard(state.id, job, later)).kept.length === 0;

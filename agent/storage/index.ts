@@ -14,6 +14,7 @@ export {
   compactTime,
   type GuestVolume,
   isOwnerId,
+  isUserId,
   type JobId,
   jobVmid,
   makerOf,

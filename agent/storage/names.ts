@@ -130,6 +130,11 @@ export function isOwnerId(job: JobId | undefined): boolean {
   return job !== undefined && /[a-z]$/.test(job);
 }
 
+/** Whether it made a GuestSnapshot. Only the deletion of that object destroys one, on any node. */
+export function isUserId(job: JobId | undefined): boolean {
+  return job?.endsWith("-user") === true;
+}
+
 /** The guest a job belongs to. */
 export function jobVmid(job: JobId): number {
   return Number(JOB.exec(job)?.[1]);

@@ -36,26 +36,28 @@ test("a snapshot is destroyed only when the API server confirms that it was dele
   assert.match(writes(deleted(6)).join(), /needs/);
   assert.deepEqual(writes(deleted(6), []), []);
   assert.match(writes(deleted(6), ["web1"]).join(), /DataUnwanted/);
-  for (const gone of [{ guests: [] }, { clusters: [] }, { self: { metadata: { deletionTimestamp: ago(7) } } }]) {
-    const said = writes({ ...deleted(6), ...gone }).join();
+  const again = { guests: [{ ...guest, metadata: { name: "web1", creationTimestamp: ago(2) } }] };
+  for (const gone of [{ guests: [] }, again, { clusters: [] }, { self: { metadata: { deletionTimestamp: ago(7) } } }]) {
+    const said = writes({ ...deleted(6), ...gone }, ["web1"]).join();
     assert.match(said, /"finalizers":\[\].*SnapshotLeft/);
     assert.doesNotMatch(said, /DataUnwanted/);
   }
 });
 
-test("a policy asks once for missed times, and a lost snapshot pushes no good one out", () => {
-  const made = (name: string, hours: number, status: string) =>
+test("a policy asks once for missed times, and a lost snapshot pushes no good one out, nor a local one the replicated", () => {
+  const made = (name: string, hours: number, status: string, ...more: object[]) =>
     snapshot(
       name,
       { labels: { "quorate.dev/policy": "p" }, creationTimestamp: ago(hours * 3600) },
-      { creationTime: ago(hours * 3600), conditions: [{ type: "Ready", status }] },
+      { creationTime: ago(hours * 3600), conditions: [{ type: "Ready", status }, ...more] },
     );
   const policy = {
     metadata: { name: "p" },
     spec: { guestSelector: {}, schedule: "hourly", timeZone: "UTC", retention: { last: 1 } },
     status: { lastScheduleTime: ago(5 * 3600) },
   };
-  const guestSnapshots = [made("old", 7, "True"), made("good", 6, "True"), made("lost", 5, "False")];
+  const copied = made("copied", 8, "True", { type: "Replicated", status: "True" });
+  const guestSnapshots = [copied, made("old", 7, "True"), made("good", 6, "True"), made("lost", 5, "False")];
   const said = writes({ guestSnapshots, snapshotPolicies: [policy] }).filter((one) => /"(create|delete)"/.test(one));
   assert.deepEqual(
     said.map((one) => /"name":"([^"]+)"/.exec(one)?.[1]),

@@ -88,7 +88,9 @@ export function planSnapshots(snapshot: Snapshot, wallMs: number, { staying }: P
   const brought = objects.map((object) => {
     const guest = guests.get(object.spec.guestName);
     const isAlone = staying?.has(object.spec.guestName) === true && aloneAt(object) <= wallMs;
-    return stays(object) ? assign(object, guest, rfc3339(wallMs)) : release(object, guest, isAlone, rfc3339(wallMs));
+    return stays(object)
+      ? assign(object, guest, rfc3339(wallMs))
+      : release(object, isLater(guest, object) ? undefined : guest, isAlone, rfc3339(wallMs));
   });
   return {
     work: apart(...brought, ...planned.map(({ work }) => work)),
@@ -143,6 +145,11 @@ function show(object: GuestSnapshot, nodeName: string, isUnwanted: boolean, now:
 function withFinalizers({ metadata }: GuestSnapshot, finalizers: readonly string[]): Work {
   const { resourceVersion } = metadata;
   return patch(GUEST_SNAPSHOTS, metadata, { metadata: { resourceVersion, finalizers } }, MANAGERS.snapshots);
+}
+
+/** That Guest was applied again, so the snapshot was deleted with the earlier one. */
+function isLater(guest: Guest | undefined, { metadata }: GuestSnapshot): boolean {
+  return Date.parse(guest?.metadata.creationTimestamp ?? "") >= Date.parse(metadata.deletionTimestamp ?? "");
 }
 
 function aloneAt({ metadata }: GuestSnapshot): number {

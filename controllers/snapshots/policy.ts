@@ -77,7 +77,10 @@ function ask({ metadata: { name: policy, namespace = "" } }: SnapshotPolicy, gue
 /** Only snapshots that can be restored count, so one that failed or is lost never pushes a good one out. */
 function beyondRetention({ spec }: SnapshotPolicy, own: readonly GuestSnapshot[]): GuestSnapshot[] {
   const good = own.filter((one) => findCondition(one, "Ready")?.status === "True");
-  const kept = retained(good, ({ status }) => Date.parse(status?.creationTime ?? ""), spec.retention, spec.timeZone);
+  // The copies keep theirs until they have got newer ones.
+  const copied = good.filter((one) => findCondition(one, "Replicated")?.status === "True");
+  const timeOf = ({ status }: GuestSnapshot) => Date.parse(status?.creationTime ?? "");
+  const kept = new Set([good, copied].flatMap((those) => [...retained(those, timeOf, spec.retention, spec.timeZone)]));
   return good.filter((one) => !kept.has(one) && one.status?.restore?.state !== "Running");
 }
 

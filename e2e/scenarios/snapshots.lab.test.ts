@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type FailoverTest, findCondition, type GuestSnapshot } from "../../crds/index.ts";
+import { type DiskInventory, type FailoverTest, findCondition, type GuestSnapshot } from "../../crds/index.ts";
 import { whyNoLab } from "../../lab/index.ts";
 import { sceneOf } from "./scene.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
@@ -82,6 +82,22 @@ describe("snapshots of a guest on ZFS and btrfs", { skip: whyNoLab() ?? false },
     const { spec, status } = await installed.guest();
     assert.deepEqual([spec.resources.cpu, status?.run?.number], [1, run + 1]);
     await installed.untilRecoveryPoints("n2", 2);
+    const copies = async () => (await installed.get<DiskInventory>("diskinventory", "n1")).status?.disks ?? [];
+    await until(
+      "the copy",
+      async () => (await copies()).some((disk) => disk.role === "Copy" && disk.run === run + 1),
+      20_000,
+    );
+    // As after a restore of the objects: the request is there, and its answer is lost.
+    await installed.kubectl([
+      "patch",
+      "guestsnapshot/first",
+      "--subresource=status",
+      "--type=merge",
+      '-p={"status":{"restore":null}}',
+    ]);
+    await until("the answer", async () => (await snapshot("first")).status?.restore?.message !== undefined, 20_000);
+    assert.equal((await installed.guest()).status?.run?.number, run + 1);
     await plugin("start", "web1");
     await installed.untilRunning("web1", 120_000, "n2");
     assert.match(await typeInto(scene(), "web1", "cat /data/note"), /first/);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import {
   CLUSTER_NODES,
   cloneSpec,
@@ -120,12 +121,24 @@ export async function restoreSnapshot(at: Connection, name: string, disksOnly: b
   });
   if (definition === undefined) return said;
   const { spec } = await read(at, GUESTS, guestName);
-  const change = {
-    metadata: { uid: guest.metadata.uid },
-    spec: mergePatchOf(hardwareOf(spec), hardwareOf(definition)),
-  };
+  const [present, earlier] = [hardwareOf(spec), hardwareOf(withAddressesOf(spec, definition))];
+  if (isDeepStrictEqual(present, earlier)) return said;
+  const change = { metadata: { uid: guest.metadata.uid }, spec: mergePatchOf(present, earlier) };
   await client.mergePatch(GUESTS, guest.metadata, change, AS_PLUGIN);
-  return `${said}\n${guestName}: its machine, resources and readiness probe are as in ${name}`;
+  const back = JSON.stringify({ spec: mergePatchOf(earlier, present) });
+  return `${said}\n${guestName}: its machine, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
+}
+
+/** Another guest may have got the earlier addresses since. */
+function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
+  if (earlier.machine?.networks === undefined) return earlier;
+  const networks = earlier.machine.networks.map(
+    ({ macAddress: _mac, address: _address, gateway: _gateway, ...card }) => {
+      const { macAddress, address, gateway } = present.machine?.networks?.find(({ name }) => name === card.name) ?? {};
+      return { ...card, ...(macAddress && { macAddress }), ...(address && { address }), ...(gateway && { gateway }) };
+    },
+  );
+  return { ...earlier, machine: { ...earlier.machine, networks } };
 }
 
 /** Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot. */
@@ -138,7 +151,7 @@ function mergePatchOf(from: unknown, to: unknown): unknown {
   const isMap = (value: unknown): value is Record<string, unknown> =>
     typeof value === "object" && !!value && !Array.isArray(value);
   if (!isMap(from) || !isMap(to)) return to ?? null;
-  const changed = Object.keys({ ...from, ...to }).filter((key) => from[key] !== to[key]);
+  const changed = Object.keys({ ...from, ...to }).filter((key) => !isDeepStrictEqual(from[key], to[key]));
   return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 

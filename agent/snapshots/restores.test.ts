@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { discardDuplicates } from "../storage/index.ts";
+import { restoreAsAsked } from "./restores.ts";
+
+test("half a restore stays locked while the guest runs elsewhere, until replication has replaced it, and is never resumed", async () => {
+  let journal: string | undefined = JSON.stringify({ vmid: 100, set: "s", volumes: [] });
+  const look = (lastNodeName: string, run: number) => {
+    const host = {
+      readFile: async () => journal,
+      writeFileAtomic: async (_: string, text: string) => (journal = text),
+      removeFile: async () => (journal = undefined),
+    };
+    const storages = {
+      localVolumes: () => [{}],
+      of: () => ({ inspect: async () => [{ exists: true, stamp: { run } }] }),
+    };
+    const parts = { host, storages, node: "n1", owner: () => assert.fail("it was resumed") };
+    const guest = { metadata: {}, status: { vmid: 100, lastNodeName } };
+    return restoreAsAsked(parts as never, guest as never, [], new Map(), new AbortController().signal);
+  };
+  await look("n2", 5);
+  await look("n1", 5);
+  assert.match(journal ?? "", /"abandonedInRun":5/);
+  await look("n1", 6);
+  assert.equal(journal, undefined);
+});
+
+test("a GuestSnapshot is no duplicate, whatever it holds", async () => {
+  const storage = { isSame: async () => true, discard: async () => ({ kept: [] }) };
+  const base = { id: "1", name: "base" };
+  const isDiscarded = (job: string) =>
+    discardDuplicates(storage as never, { versions: [base, { job }] } as never, "100-2", base);
+  assert.deepEqual([await isDiscarded("100-3"), await isDiscarded("100-user")], [true, false]);
+});
