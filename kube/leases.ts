@@ -107,10 +107,11 @@ export async function releaseLease(
   client: LeaseApi,
   lease: Lease,
   options: CallOptions & { clock?: Clock } = {},
+  annotations?: LeaseClaim["annotations"],
 ): Promise<Lease> {
   const now = microTime((options.clock ?? systemClock).wallMs());
   const spec = { ...lease.spec, holderIdentity: "", leaseDurationSeconds: 1, renewTime: now };
-  return client.replace(LEASES, { ...lease, spec }, options);
+  return client.replace(LEASES, { ...withAnnotations(lease, annotations), spec }, options);
 }
 
 /** Another holds the Lease, or holds it again with a later epoch. What was done under it must end. */

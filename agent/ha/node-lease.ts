@@ -222,8 +222,8 @@ export class NodeLease {
   release(beat: Beat, signal?: AbortSignal): Promise<void> {
     return this.#write(async (lease, call) => {
       if (lease === undefined || leaseHolder(lease) !== this.#holder) return lease;
-      const released = await releaseLease(this.#options.client, lease, call);
-      return renewLease(this.#options.client, released, { annotations: this.#says(beat) }, call);
+      // In one write: the CRM takes a free Lease at once, and would collide with a second one.
+      return releaseLease(this.#options.client, lease, call, this.#says(beat));
     }, signal);
   }
 
