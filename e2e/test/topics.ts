@@ -110,6 +110,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: [
       "tools/index.api.test.ts",
       "kube/testing/control-plane/index.api.test.ts",
+      "kube/testing/control-plane/pool.api.test.ts",
       "kube/testing/control-plane/namespace.host.test.ts",
       "lab/watchdog.host.test.ts",
       ...labs("lab"),
