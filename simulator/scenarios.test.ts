@@ -26,7 +26,10 @@ for (const file of readdirSync(folder)
   const last = Math.max(0, ...scenario.batches.map(({ at }) => at), ...waits);
   if (Object.keys(scenario.nodes).length * (last + AFTERMATH_SECONDS) > MOST_NODE_SECONDS) continue;
   test(`${scenario.name}: ${scenario.description}`, async () => {
-    const { events, recoveryBound } = await simulateWithBound({ scenario, mayEndAfter: LONG ? scenario.endTime : last });
+    const { events, recoveryBound } = await simulateWithBound({
+      scenario,
+      mayEndAfter: LONG ? scenario.endTime : last,
+    });
     if (!scenario.checks.some((check) => check.match.class === "violation")) {
       assert.deepEqual(
         events.filter((event) => event.class === "violation"),
