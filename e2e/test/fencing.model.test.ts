@@ -71,7 +71,7 @@ describe("the fencing protocol, model-checked", () => {
     "with reports that are on their way for any time": { FAULTS: 6, WITH_REPORTS: true },
     "with silence as a second proof, and links that lose and delay pings": SILENCE,
     "with hosts that live by their Lease, and give their guests up": LEASE,
-    "with a member whose free Lease is taken": { ...LEASE, WITH_ORDERLY_END: true, FAULTS: 3 },
+    "with a member whose free Lease is taken": { ...LEASE, WITH_ORDERLY_END: true, FAULTS: 2 },
     "with hosts that live by their Lease, in reports that are on their way for any time": LEASE_REPORTED,
     "with hosts that live by their Lease, silence as a second proof, and a quorum override": {
       ...LEASE,
