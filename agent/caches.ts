@@ -44,7 +44,6 @@ export class NodeCaches {
     onChange: () => void,
   ) {
     const { client, clock, log, namespace, node } = options;
-    const random = options.random === undefined ? {} : { random: options.random };
     this.#node = node;
     this.#namespace = namespace;
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector: { fieldSelector?: string } = {}) =>
@@ -56,7 +55,7 @@ export class NodeCaches {
         name: `agent-${type.plural}`,
         clock,
         log,
-        ...random,
+        random: options.random,
         ...selector,
       });
     this.#clusters = cache(CLUSTERS);

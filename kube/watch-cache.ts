@@ -27,7 +27,7 @@ export interface WatchCacheOptions<T extends KubeObject> {
   clock?: Clock;
   log?: Logger;
   /** In [0, 1). */
-  random?: () => number;
+  random?: (() => number) | undefined;
   /** List anew after this long, less up to a tenth; 10 min. */
   relistMs?: number;
   /** The server ends a watch after at most this long, so no stream is trusted for longer; 30 s. */

@@ -16,7 +16,7 @@ import { Admission, DEFAULT_PORT, startTransferServer, TransferClient, type Tran
 import type { Transport } from "./transport.ts";
 
 export interface NodeReplicationOptions
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  extends Pick<NodeAgentOptions, "random" | "node" | "namespace" | "host" | "client" | "clock" | "log"> {
   readonly caches: NodeCaches;
   readonly storages: Storages;
   readonly drivers: Guests;
@@ -63,7 +63,15 @@ export class NodeReplication {
       serve: startTransferServer,
       connect: (...peer) => new TransferClient(...peer),
     };
-    this.#migrations = new WatchCache({ client, type: MIGRATIONS, namespace, name: "agent-migrations", clock, log });
+    this.#migrations = new WatchCache({
+      client,
+      type: MIGRATIONS,
+      namespace,
+      name: "agent-migrations",
+      clock,
+      log,
+      random: options.random,
+    });
     this.#claims = new Claims(clock);
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#jobs = new JobRunner({

@@ -40,10 +40,18 @@ export class GuestSnapshots {
   readonly #unwanted = new Map<string, SnapshotRecord>();
 
   constructor(parts: SnapshotParts) {
-    const { client, namespace, clock, log, host } = parts;
+    const { client, namespace, clock, log, host, random } = parts;
     this.#parts = parts;
     this.#records = new SnapshotRecords(host, namespace);
-    this.#watched = new WatchCache({ client, type: GUEST_SNAPSHOTS, namespace, name: "agent-snapshots", clock, log });
+    this.#watched = new WatchCache({
+      client,
+      type: GUEST_SNAPSHOTS,
+      namespace,
+      name: "agent-snapshots",
+      clock,
+      log,
+      random,
+    });
     this.#watched.subscribe((key) => {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;

@@ -6,7 +6,7 @@ import type { ConsistentSets } from "./sets.ts";
 
 /** What snapshots, restores and sources need of their agent. */
 export interface SnapshotParts
-  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
   readonly caches: {
     guest(name: string): Guest | undefined;
     guests(): readonly Guest[];
