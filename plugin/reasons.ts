@@ -40,7 +40,7 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
   const command = `${action}${targetNodeName === undefined ? "" : ` to ${targetNodeName}`}`;
   const force = `kubectl quorate migrate ${name} <node> --accept-data-age <duration> -n ${view.namespace}`;
   return [
-    `${name} is not under HA: it is bound to ${nodeName ?? "no node"}, and waits for that node if it is lost`,
+    `${name} is not under HA: ${nodeName === undefined ? "it has no node yet" : `it is bound to ${nodeName}, and waits for that node if it is lost`}`,
     outOfDate(view) ?? [],
     STRATEGIES[guest.spec.runStrategy ?? "Unset"],
     `it is ${state}${ready?.status === "True" || ready === undefined ? "" : `: ${ready.message}`}`,

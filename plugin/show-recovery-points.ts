@@ -8,7 +8,7 @@ const WHY: Readonly<Record<RecoveryPointCause, string>> = {
   CopyChanged: "somebody changed the copy",
   Inspected: "made to look at the copy",
   NewerCopy: "newer than the copy that was used",
-  Replaced: "the disk before a promotion",
+  Replaced: "the disk before a promotion or a restore",
 };
 
 export function showPoints(points: readonly RecoveryPoint[], nowMs: number, { colours, width }: Look): string {

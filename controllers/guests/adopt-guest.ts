@@ -46,7 +46,7 @@ export function adoptGuest(
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (runsOn.length === 0 && own.length === 0) {
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
-    return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${vmid ?? "?"}, and its disks were not found; is a pool not imported there, or a storage missing in the Cluster?`;
+    return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
   }
   const home = runsOn[0] === undefined ? homeOf(name, records, own) : { node: runsOn[0] };
   if ("problem" in home) return home.problem;

@@ -67,6 +67,12 @@ export async function createSnapshot(
   const name =
     given ?? `${guestName}.${rfc3339(clock.wallMs()).slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-")}`;
   const spec = { guestName, ...(description !== undefined && { description }) };
+  const taken = await client.get(GUEST_SNAPSHOTS, { namespace, name });
+  if (taken !== undefined)
+    throw refused(name, {
+      reason: "NameTaken",
+      message: `Guest "${taken.spec.guestName}" has a snapshot of this name; choose another`,
+    });
   await client.create(GUEST_SNAPSHOTS, { metadata: { namespace, name }, spec }, AS_PLUGIN);
   return until(at, guest.status?.nodeName, async () => {
     const snapshot = await read(at, GUEST_SNAPSHOTS, name);

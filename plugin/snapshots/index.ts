@@ -1,9 +1,11 @@
 /** `kubectl quorate snapshot …`, `clone` and `drill`. */
+
 import type { Command } from "commander";
-import { findCondition, GUEST_SNAPSHOTS, type GuestSnapshot } from "../../crds/index.ts";
+import { findCondition, GUEST_SNAPSHOTS, GUESTS, type GuestSnapshot } from "../../crds/index.ts";
 import { ageOf } from "../age.ts";
 import { type Format, formatOption, print, show, withConnection } from "../command-line.ts";
 import { type Connection, objectName } from "../connection.ts";
+import { notFound } from "../failures.ts";
 import type { Look } from "../show-status.ts";
 import { table } from "../table.ts";
 import { clone, createSnapshot, deleteSnapshot, restoreSnapshot, runDrill } from "./actions.ts";
@@ -37,6 +39,8 @@ export function addSnapshots(top: Command): void {
         const snapshots = (await client.list(GUEST_SNAPSHOTS, { namespace })).items
           .filter(({ spec }) => guest === undefined || spec.guestName === guest)
           .sort((a, b) => timeOf(a).localeCompare(timeOf(b)));
+        if (guest !== undefined && snapshots.length === 0 && !(await client.get(GUESTS, { namespace, name: guest })))
+          throw notFound("Guest", "guests", guest, namespace);
         show(format, { snapshots }, (nowMs, look) => showSnapshots(snapshots, nowMs, look));
       }),
     );
