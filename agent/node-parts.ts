@@ -143,6 +143,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
     caches,
     storages,
     members: () => otherMembers(parts.corosync.quorum, []).length,
+    forget: (removal) => memory.forget(removal),
     isInUse: async (vmid) =>
       (await remembered(host, namespace)).some((known) => known.vmid === vmid && guests.running(known.guest) !== false),
   });

@@ -47,6 +47,12 @@ export class HardwareRecords {
     await this.#write(guest, { ...hardware, revision: hardware.revision + 1 });
   }
 
+  async forget(name: string, vmid: number): Promise<void> {
+    if ((await this.#read(name))?.vmid !== vmid) return;
+    await this.#host.removeFile(this.#file(name));
+    this.#known.delete(name);
+  }
+
   async #write({ metadata: { name, uid }, status }: Guest, hardware: GuestHardware | undefined): Promise<void> {
     if (uid === undefined || status?.vmid === undefined || hardware === undefined) return;
     const record = { vmid: status.vmid, uid, hardware };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest } from "../../crds/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import { memoryOf, remember, remembered } from "./memory.ts";
+import { HostMemory, memoryOf, remember, remembered } from "./memory.ts";
 
 const FOLDER = "/var/lib/quorate/guests";
 const guest = (more: { uid?: string; vmid?: number; adoptedFrom?: string[] }): Guest =>
@@ -26,6 +26,17 @@ describe("what a host remembers of a guest", () => {
   it("is nothing while the object has no id", () => {
     assert.equal(memoryOf(guest({ uid: "u1" })), undefined);
     assert.equal(memoryOf(guest({ vmid: 100 })), undefined);
+  });
+
+  it("is forgotten with a removal of its vmid and uid, so that its name is free", async () => {
+    using host = new FakeHost();
+    await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u2", "u1"] });
+    const memory = new HostMemory(host, "lab");
+    await memory.forget({ vmid: 100, uid: "other" });
+    await memory.forget({ vmid: 101, uid: "u1" });
+    assert.equal((await remembered(host, "lab")).length, 1);
+    await memory.forget({ vmid: 100, uid: "u1" });
+    assert.deepEqual(await remembered(host, "lab"), []);
   });
 
   it("is found again by namespace, the last word of each guest", async () => {

@@ -1,4 +1,4 @@
-import { type Guest, type GuestVolumeStatus, volumesOf } from "../../crds/index.ts";
+import { type DiskRemoval, type Guest, type GuestVolumeStatus, volumesOf } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 import { HardwareRecords } from "./hardware-records.ts";
 
@@ -80,6 +80,16 @@ export class HostMemory {
     if (memory === undefined || JSON.stringify(memory) === JSON.stringify(await this.#read(memory.guest))) return;
     await remember(this.#host, this.#namespace, memory);
     this.#known.set(memory.guest, memory);
+  }
+
+  /** A removal without a uid is of disks that record none. */
+  async forget({ vmid, uid }: DiskRemoval): Promise<void> {
+    for (const known of await remembered(this.#host, this.#namespace)) {
+      if (known.vmid !== vmid || (uid !== undefined && !known.uids.includes(uid))) continue;
+      await this.hardware.forget(known.guest, vmid);
+      await this.#host.removeFile(fileOf(this.#namespace, known.guest));
+      this.#known.delete(known.guest);
+    }
   }
 
   /**

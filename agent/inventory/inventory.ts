@@ -5,6 +5,7 @@ import {
   DISK_INVENTORIES,
   type DiskInventory,
   type DiskInventoryStatus,
+  type DiskRemoval,
   type DiskReport,
   dataByNode,
   findCondition,
@@ -23,13 +24,15 @@ import { diskReports, missingDisks } from "./disk-reports.ts";
 import { removeDisks } from "./removal.ts";
 import { StorageSight } from "./storage-sight.ts";
 
-export interface InventoryOptions extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log"> {
+export interface InventoryOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "random"> {
   readonly caches: NodeCaches;
   readonly storages: Storages;
   /** How many members this host's corosync has. */
   readonly members: () => number;
   /** See `removeDisks`. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
+  readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
 /** A copy that only advances is reported this often, or three times within its guest's `maxDataAgeSeconds`. */
@@ -71,6 +74,7 @@ export class Inventory {
       namespace,
       fieldSelector,
       name: "agent-inventory",
+      random: options.random,
       clock,
       log,
     });

@@ -10,6 +10,8 @@ interface RemovalParts {
   readonly log: Logger;
   /** Whether a guest with this vmid may have a process on this host. */
   readonly isInUse: (vmid: number) => Promise<boolean>;
+  /** Removes the host's records of the guest, so that its name can be used again. */
+  readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
 /** Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid. */
@@ -18,10 +20,11 @@ export async function removeDisks(
   disks: readonly DiskReport[],
   parts: RemovalParts,
 ): Promise<void> {
-  const { caches, storages, log, isInUse } = parts;
-  for (const { vmid, uid } of wishes) {
+  const { caches, storages, log, isInUse, forget } = parts;
+  for (const wish of wishes) {
+    const { vmid, uid } = wish;
     const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
-    if (doomed.length === 0 || !caches.readable) continue;
+    if (!caches.readable) continue;
     if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
       continue;
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
@@ -33,6 +36,7 @@ export async function removeDisks(
       for (const { id, guest } of await driver.list())
         if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
     }
-    log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
+    await forget(wish);
+    if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
   }
 }

@@ -184,5 +184,11 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     for (const host of lab.hosts)
       assert.doesNotMatch(await host.output("sh", ["-c", "zfs list -H -t all; ls /srv/btrfs"]), /vm-100/);
     assert.equal(await installed.kubectl(["get", "guests,haresources,replicationjobs", "-o", "name"]), "");
+
+    // Its name is free again.
+    await installed.applyExamples((object) =>
+      ["Guest", "HAGroup", "HAResource"].includes(object.kind) ? object : undefined,
+    );
+    await installed.untilRunning("web1", 180_000);
   });
 });
