@@ -334,7 +334,10 @@ describe("a stream", () => {
   test("is not sent far ahead of the receiver's limit", async () => {
     let [sent, taken, ahead] = [0, 0, 0];
     const limit = new RateLimit(10 * MIB, systemClock);
+    // A sender knows of no limit before the receiver's first report, which precedes the first `take`.
+    const told = join(folder, "told");
     const take = async (bytes: number) => {
+      if (taken === 0) writeFileSync(told, "");
       await limit.take(bytes);
       ahead = Math.max(ahead, sent - taken);
       taken += bytes;
@@ -344,10 +347,10 @@ describe("a stream", () => {
     storage.receive = shell("cat >/dev/null");
     await clientOf(n1, "n2", { compression: "None", isInsecure: true }).receive({
       ...sending,
-      produce: produce("head -c 8M /dev/zero"),
+      produce: produce(`echo; until [ -e ${told} ]; do sleep 0.05; done; head -c 8M /dev/zero`),
       onBytes: (bytes) => (sent += bytes),
     });
-    assert.ok(taken === 8 * MIB && ahead < 2 * WINDOW_BYTES, `${ahead} bytes ahead`);
+    assert.ok(taken === 8 * MIB + 1 && ahead < 2 * WINDOW_BYTES, `${ahead} bytes ahead`);
   });
 
   test("shares a connection with the other calls of its session, and each of them is admitted anew", async () => {
