@@ -110,7 +110,8 @@ const RIGHTS: Record<string, [verb: string, may: "yes" | "no", what: string][]> 
     ["update", "no", "core/secrets=quorate-corosync-key"],
     ["delete", "no", "core/configmaps=quorate-corosync"],
     ["list", "no", "core/nodes"],
-    ["delete", "no", "quorate.dev/guests"],
+    // Admission limits this to the clones of drills: see access.api.test.ts.
+    ["delete", "yes", "quorate.dev/guests"],
     ["delete", "no", "quorate.dev/clusternodes"],
     ["create", "no", "core/pods"],
     ["escalate", "no", "rbac.authorization.k8s.io/clusterroles"],

@@ -17,6 +17,10 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
         resources: [configmaps, secrets]
+      - apiGroups: [quorate.dev]
+        apiVersions: ["*"]
+        operations: [CREATE, DELETE]
+        resources: [guests]
   matchConditions:
     - name: controllers
       expression: request.userInfo.username == 'system:serviceaccount:quorate:quorate-controllers'
@@ -41,6 +45,12 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'the controllers of Quorate may write the ConfigMaps "quorate-corosync" and "quorate-ca", not "' + variables.name + '"'
+    - expression: >-
+        variables.kind != 'guests' || [object == null ? oldObject : object].all(guest,
+        has(guest.spec.source) && 'quorate.dev/failover-test' in guest.metadata.?labels.orValue({}))
+      reason: Forbidden
+      messageExpression: >-
+        'the controllers of Quorate may create and delete only the clones of drills, not Guest "' + variables.name + '"'
     # Deleted are keys that older versions kept in the clusters' namespaces; RBAC names them.
     - expression: >-
         variables.kind != 'secrets' || request.operation == 'DELETE' ||
