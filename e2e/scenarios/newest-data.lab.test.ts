@@ -170,6 +170,7 @@ describe("a guest on ZFS and btrfs starts from its newest data", { skip }, () =>
     const { lab, installed } = scene();
     const home = await running();
     const away = lab.hosts.find((host) => host.name !== home.name) ?? assert.fail();
+    await replicate();
     await assert.rejects(installed.plugin("remove", "web1", "--confirm", "web1"), /kubectl quorate stop web1/);
     await installed.plugin("stop", "web1");
     await state("Stopped");
