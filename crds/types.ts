@@ -4832,7 +4832,7 @@ export interface MigrationSpec {
   targetNodeName: string;
   /**
    * Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate.
-   * Default Auto. This version moves no guest live.
+   * Default Auto.
    */
   mode: MigrationMode;
   /**
@@ -4840,6 +4840,15 @@ export interface MigrationSpec {
    * Relocate: the guest is stopped for the move. Default Fail.
    */
   onLiveUnavailable: OnLiveUnavailable;
+  /**
+   * Bytes that a live migration may send in a second, with the unit, for example 50M. Default: the limits of the hosts
+   * and links.
+   */
+  bandwidth?: string;
+  /**
+   * A live migration pauses the guest when the rest can be sent within this time. Default: 100.
+   */
+  maxDowntimeMilliseconds?: number;
   /**
    * Secure: mutual TLS. Insecure: in the clear. Default: that of the job to the target, or Cluster.spec.migration.type.
    * Required with network.
@@ -4865,7 +4874,7 @@ export interface MigrationSpec {
 
 /**
  * Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate.
- * Default Auto. This version moves no guest live.
+ * Default Auto.
  */
 export type MigrationMode = "Auto" | "Live" | "Relocate";
 export const MigrationMode = ["Auto", "Live", "Relocate"] as const;
@@ -4904,9 +4913,13 @@ export interface MigrationStatus {
    */
   state?: MigrationState;
   /**
-   * How it moves or moved. Always Relocate in this version.
+   * How it moves or moved.
    */
   mode?: "Live" | "Relocate";
+  /**
+   * Of a live migration that is under way. From HandedOver on, it cannot be cancelled.
+   */
+  phase?: "Preparing" | "Disks" | "Memory" | "Switchover" | "HandedOver";
   /**
    * The node the guest was on.
    */
@@ -4920,7 +4933,7 @@ export interface MigrationStatus {
    */
   completionTime?: string;
   /**
-   * Milliseconds for which the guest stood still. Not measured by this version.
+   * Milliseconds for which the guest stood still in a live migration.
    */
   downtimeMilliseconds?: number;
   /**
@@ -4928,7 +4941,7 @@ export interface MigrationStatus {
    */
   ageOfDataSeconds?: number;
   /**
-   * How far a transfer is. Not set by this version.
+   * How far a transfer is.
    */
   progress?: TransferProgress;
   /**

@@ -125,9 +125,7 @@ spec:
                     - Live
                     - Relocate
                   default: Auto
-                  description: >-
-                    Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate. Default Auto.
-                    This version moves no guest live.
+                  description: 'Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate. Default Auto.'
                 onLiveUnavailable:
                   title: OnLiveUnavailable
                   type: string
@@ -138,6 +136,22 @@ spec:
                   description: >-
                     What mode Live does when the guest cannot move while it runs. Fail: nothing; the Migration fails (LiveUnavailable). Relocate: the
                     guest is stopped for the move. Default Fail.
+                bandwidth:
+                  type: string
+                  minLength: 1
+                  maxLength: 24
+                  description: 'Bytes that a live migration may send in a second, with the unit, for example 50M. Default: the limits of the hosts and links.'
+                  x-kubernetes-validations:
+                    - rule: >-
+                        self.matches('^[0-9]+([kMG]|[KMG]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('100k')) &&
+                        !quantity(self).isGreaterThan(quantity('1T'))
+                      message: not a whole number of bytes in a second, from 100k to 1000G; write it as in 50M
+                maxDowntimeMilliseconds:
+                  type: integer
+                  format: int32
+                  minimum: 1
+                  maximum: 5000
+                  description: 'A live migration pauses the guest when the rest can be sent within this time. Default: 100.'
                 type:
                   title: TransferType
                   type: string
@@ -232,7 +246,16 @@ spec:
                   enum:
                     - Live
                     - Relocate
-                  description: How it moves or moved. Always Relocate in this version.
+                  description: How it moves or moved.
+                phase:
+                  type: string
+                  enum:
+                    - Preparing
+                    - Disks
+                    - Memory
+                    - Switchover
+                    - HandedOver
+                  description: Of a live migration that is under way. From HandedOver on, it cannot be cancelled.
                 sourceNodeName:
                   type: string
                   maxLength: 63
@@ -248,7 +271,7 @@ spec:
                 downtimeMilliseconds:
                   type: integer
                   format: int64
-                  description: Milliseconds for which the guest stood still. Not measured by this version.
+                  description: Milliseconds for which the guest stood still in a live migration.
                 ageOfDataSeconds:
                   type: integer
                   format: int64
@@ -256,7 +279,7 @@ spec:
                 progress:
                   title: TransferProgress
                   type: object
-                  description: How far a transfer is. Not set by this version.
+                  description: How far a transfer is.
                   properties:
                     bytes:
                       type: integer
