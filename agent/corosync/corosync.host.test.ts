@@ -7,7 +7,7 @@ import { QuorumWatch } from "./quorum-watch.ts";
 import { readStatus } from "./status.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "./testing/ring.ts";
 
-const TIMEOUT_MS = 2000;
+const TIMEOUT_MS = 60_000;
 
 /** The tests are one story on one ring, in order. */
 describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {

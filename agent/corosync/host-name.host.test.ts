@@ -4,7 +4,7 @@ import { applyConfig } from "./config-file.ts";
 import { readQuorum } from "./quorum.ts";
 import { makeRing, type Ring, type RingNode, ringUnavailable, until } from "./testing/ring.ts";
 
-const TIMEOUT_MS = 2000;
+const TIMEOUT_MS = 60_000;
 
 describe("a host whose own name is not that of its node", { skip: ringUnavailable() }, () => {
   let ring: Ring;

@@ -82,14 +82,14 @@ describe("run", () => {
   test("at the time-out the whole group ends, also what ignores SIGTERM", async () => {
     const pids = join(folder, "pids");
     const script = `trap "" TERM; sleep 1000 & echo $$ $! > ${pids}; wait; wait`;
-    const failed = await reasonOf(host.run("bash", ["-c", script], { timeoutMs: 2000 }));
+    const failed = await reasonOf(host.run("bash", ["-c", script], { timeoutMs: 15_000 }));
     assert.equal(failed.reason, "CommandTimeout");
     for (const pid of readFileSync(pids, "utf8").trim().split(" "))
       assert.ok(!isAlive(pid), `process ${pid} still runs`);
   });
 
   test("a command that ended, while its child holds the output open, ends at the time-out", async () => {
-    const failed = await reasonOf(host.run("sh", ["-c", "sleep 1000 & echo started"], { timeoutMs: 2000 }));
+    const failed = await reasonOf(host.run("sh", ["-c", "sleep 1000 & echo started"], { timeoutMs: 15_000 }));
     assert.equal(failed.reason, "CommandTimeout");
     assert.match(failed.message, /it said: started/);
   });

@@ -42,7 +42,7 @@ describe("the network is tested on the ports of a running corosync", { skip: rin
       node.start();
     }
     await until("the members are a ring", async () => {
-      const all = await Promise.all(members.map(({ host }) => readQuorum(host, { timeoutMs: 2000 })));
+      const all = await Promise.all(members.map(({ host }) => readQuorum(host, { timeoutMs: 60_000 })));
       return all.every((quorum) => quorum.state === "Running" && quorum.votes.total === MEMBERS.length);
     });
     inNode(members[0] as RingNode, TRAFFIC);

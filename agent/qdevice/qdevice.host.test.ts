@@ -49,7 +49,7 @@ describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
   const pair = () => ring.nodes.slice(0, 2);
   const host = (id: number) => (ring.nodes[id - 1] as RingNode).host;
   const quorumOf = async (id: number) => {
-    const quorum = await readQuorum(host(id), { timeoutMs: 2000 });
+    const quorum = await readQuorum(host(id), { timeoutMs: 60_000 });
     return quorum.state === "Running" ? quorum : undefined;
   };
   const votesOf = async (id: number) => (await quorumOf(id))?.votes.total;

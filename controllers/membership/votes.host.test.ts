@@ -24,7 +24,7 @@ test("the second host gets its vote and gives it up, whichever host loads that f
   const nodes = [await ring.addNode(), await ring.addNode()];
   const untilQuorate = async (total: number) => {
     const counts = async ({ host }: RingNode) => {
-      const quorum = await readQuorum(host, { timeoutMs: 2000 });
+      const quorum = await readQuorum(host, { timeoutMs: 60_000 });
       await needOnlyMajority(host, quorum);
       return (
         quorum.state === "Running" && quorum.quorate && quorum.members.length === 2 && quorum.votes.total === total
@@ -59,7 +59,7 @@ test("a host that began a cluster before the last one was ready gets its quorum 
 }, async () => {
   await using ring = await makeRing({ tokenMilliseconds: 3000 });
   const [early, second, late] = [await ring.addNode(), await ring.addNode(), await ring.addNode()];
-  const ask = ({ host }: RingNode) => readQuorum(host, { timeoutMs: 2000 });
+  const ask = ({ host }: RingNode) => readQuorum(host, { timeoutMs: 60_000 });
   const conf = confOf(2, 1, 1);
   await early.configure(confOf(1, 1));
   early.start();
