@@ -5,6 +5,7 @@ import { after, before, describe, it } from "node:test";
 import { load } from "js-yaml";
 import { startApiWithAccess } from "../charts/quorate/testing.ts";
 import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
+import { LONG } from "../lib/testing/long.ts";
 import { complaint } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
@@ -41,7 +42,7 @@ describe("manifests that are applied again", { skip }, () => {
     it(`change nothing and are not refused ${moment}`, async () => {
       await give(status);
       const before = await given();
-      for (const way of ways) {
+      for (const way of LONG || moment === "after a failover" ? ways : ways.slice(0, 1)) {
         assert.equal(await kubectl([...way, "-f", examples]), undefined, way.join(" "));
         // kubectl diff fails where there is a difference, and prints it.
         await controlPlane.kubectl(["diff", "-f", examples]);

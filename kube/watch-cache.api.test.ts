@@ -17,7 +17,7 @@ import { WatchCache, type WatchCacheOptions } from "./watch-cache.ts";
 const log = pino({ level: "silent" });
 const NAMESPACE = "soak";
 const OBJECTS = 200;
-const CHANGES = LONG ? 10_000 : 2_000;
+const CHANGES = 10_000;
 
 /** A consumer of the cache: after each change it notes the revision that it reads there. */
 class Consumer {
@@ -108,89 +108,94 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     return cache;
   }
 
-  it(`misses none of ${CHANGES} changes while the API server is killed, frozen and started again, and does not grow`, async (t) => {
-    const consumer = new Consumer();
-    const cache = open({
-      type: CONFIG_MAPS,
-      namespace: NAMESPACE,
-      name: "soak",
-      onChange: consumer.onChange,
-      probeAfterMs: 1_000,
-      probeTimeoutMs: 1_000,
-      watchSeconds: 8,
-    });
-    consumer.cache = cache;
-    await cache.start();
+  if (LONG)
+    it(`misses none of ${CHANGES} changes while the API server is killed, frozen and started again, and does not grow`, async (t) => {
+      const consumer = new Consumer();
+      const cache = open({
+        type: CONFIG_MAPS,
+        namespace: NAMESPACE,
+        name: "soak",
+        onChange: consumer.onChange,
+        probeAfterMs: 1_000,
+        probeTimeoutMs: 1_000,
+        watchSeconds: 8,
+      });
+      consumer.cache = cache;
+      await cache.start();
 
-    const writers = new Writers(KubeClient.fromKubeconfig(controlPlane.kubeconfig, { log }));
-    const writing = writers.run(CHANGES, 8);
-    let writersFailed: unknown;
-    writing.catch((error: unknown) => {
-      writersFailed = error;
-    });
-    const heapMb: number[] = [];
-    const reached = async (share: number) => {
-      const isThere = () => {
-        assert.equal(writersFailed, undefined);
-        return writers.done >= CHANGES * share;
+      const writers = new Writers(KubeClient.fromKubeconfig(controlPlane.kubeconfig, { log }));
+      const writing = writers.run(CHANGES, 8);
+      let writersFailed: unknown;
+      writing.catch((error: unknown) => {
+        writersFailed = error;
+      });
+      const heapMb: number[] = [];
+      const reached = async (share: number) => {
+        const isThere = () => {
+          assert.equal(writersFailed, undefined);
+          return writers.done >= CHANGES * share;
+        };
+        await until(`${share * 100} % of the changes`, isThere, 300);
+        heapMb.push(heapUsedMb());
       };
-      await until(`${share * 100} % of the changes`, isThere, 300);
-      heapMb.push(heapUsedMb());
-    };
-    try {
-      await reached(0.2);
-      await controlPlane.stopApiServer("SIGKILL");
-      await controlPlane.startApiServer();
-      await reached(0.4);
-      controlPlane.pauseApiServer();
-      await until("the frozen server is noticed", () => cache.lastSeenAgeMs() > 3_000);
-      controlPlane.resumeApiServer();
-      await reached(0.6);
-      await controlPlane.stopApiServer("SIGTERM");
-      await timePasses(1_000, "the server stays away");
-      await controlPlane.startApiServer();
-      await reached(0.8);
-      await controlPlane.stopApiServer("SIGKILL");
-      await controlPlane.startApiServer();
-      await writing;
-    } finally {
-      writers.stop();
-      await writing.catch(() => {});
-    }
+      try {
+        await reached(0.2);
+        await controlPlane.stopApiServer("SIGKILL");
+        await controlPlane.startApiServer();
+        await reached(0.4);
+        controlPlane.pauseApiServer();
+        await until("the frozen server is noticed", () => cache.lastSeenAgeMs() > 3_000);
+        controlPlane.resumeApiServer();
+        await reached(0.6);
+        await controlPlane.stopApiServer("SIGTERM");
+        await timePasses(1_000, "the server stays away");
+        await controlPlane.startApiServer();
+        await reached(0.8);
+        await controlPlane.stopApiServer("SIGKILL");
+        await controlPlane.startApiServer();
+        await writing;
+      } finally {
+        writers.stop();
+        await writing.catch(() => {});
+      }
 
-    const truth = await client.list(CONFIG_MAPS, { namespace: NAMESPACE });
-    const expected = new Map(
-      truth.items.map((item) => [`${NAMESPACE}/${item.metadata.name}`, BigInt(item.metadata.resourceVersion ?? "0")]),
-    );
-    const cached = () =>
-      new Map(
-        cache
-          .list()
-          .map((item) => [`${NAMESPACE}/${item.metadata.name}`, BigInt(item.metadata.resourceVersion ?? "0")]),
+      const truth = await client.list(CONFIG_MAPS, { namespace: NAMESPACE });
+      const expected = new Map(
+        truth.items.map((item) => [`${NAMESPACE}/${item.metadata.name}`, BigInt(item.metadata.resourceVersion ?? "0")]),
       );
-    const same = (a: Map<string, bigint>, b: Map<string, bigint>) =>
-      a.size === b.size && [...a].every(([key, revision]) => b.get(key) === revision);
-    await until("the cache equals a list", () => same(cached(), expected));
-    for (const item of truth.items) assert.deepEqual(cache.get(`${NAMESPACE}/${item.metadata.name}`)?.data, item.data);
-    assert.deepEqual([...consumer.seen].sort(), [...expected].sort(), "the last revision of each object was told");
-    assert.deepEqual(consumer.wentBack, [], "no object was told twice or went back in time");
-    heapMb.push(heapUsedMb());
+      const cached = () =>
+        new Map(
+          cache
+            .list()
+            .map((item) => [`${NAMESPACE}/${item.metadata.name}`, BigInt(item.metadata.resourceVersion ?? "0")]),
+        );
+      const same = (a: Map<string, bigint>, b: Map<string, bigint>) =>
+        a.size === b.size && [...a].every(([key, revision]) => b.get(key) === revision);
+      await until("the cache equals a list", () => same(cached(), expected));
+      for (const item of truth.items)
+        assert.deepEqual(cache.get(`${NAMESPACE}/${item.metadata.name}`)?.data, item.data);
+      assert.deepEqual([...consumer.seen].sort(), [...expected].sort(), "the last revision of each object was told");
+      assert.deepEqual(consumer.wentBack, [], "no object was told twice or went back in time");
+      heapMb.push(heapUsedMb());
 
-    consumer.stopped = true;
-    const stopped = cache.stop();
-    const other = new Writers(client);
-    await other.run(200, 4);
-    await stopped;
-    assert.equal(consumer.callsAfterStop, 0);
+      consumer.stopped = true;
+      const stopped = cache.stop();
+      const other = new Writers(client);
+      await other.run(200, 4);
+      await stopped;
+      assert.equal(consumer.callsAfterStop, 0);
 
-    t.diagnostic(
-      `watches ${await metricOf("started", "soak")}, lists ${await metricOf("relisted", "soak")}, gone ${await metricOf("gone", "soak")}, ` +
-        `errors ${await metricOf("error", "soak")}, events ${await metricOf("events", "soak")}; heap MB ${heapMb.map((mb) => mb.toFixed(1)).join(" ")}`,
-    );
-    const growth = (heapMb.at(-1) ?? 0) - (heapMb[0] ?? 0);
-    assert.ok(growth < 4, `the heap grew by ${growth.toFixed(1)} MB: ${heapMb.map((mb) => mb.toFixed(1)).join(", ")}`);
-    assert.ok((await metricOf("started", "soak")) >= 5);
-  });
+      t.diagnostic(
+        `watches ${await metricOf("started", "soak")}, lists ${await metricOf("relisted", "soak")}, gone ${await metricOf("gone", "soak")}, ` +
+          `errors ${await metricOf("error", "soak")}, events ${await metricOf("events", "soak")}; heap MB ${heapMb.map((mb) => mb.toFixed(1)).join(" ")}`,
+      );
+      const growth = (heapMb.at(-1) ?? 0) - (heapMb[0] ?? 0);
+      assert.ok(
+        growth < 4,
+        `the heap grew by ${growth.toFixed(1)} MB: ${heapMb.map((mb) => mb.toFixed(1)).join(", ")}`,
+      );
+      assert.ok((await metricOf("started", "soak")) >= 5);
+    });
 
   it("watches only what its selectors name, in one namespace or all", async () => {
     const name = "the-one";
@@ -252,7 +257,8 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     await cache.start();
     const openedMs = systemClock.elapsedMs();
     await until("three watches", async () => (await metricOf("started", "idle")) >= 3);
-    assert.ok((await metricOf("relisted", "idle")) <= 3);
+    const relisted = await metricOf("relisted", "idle");
+    assert.ok(relisted <= (await metricOf("started", "idle")), "more than one list for each watch");
     assert.ok(cache.lastSeenAgeMs() < systemClock.elapsedMs() - openedMs - 1_000, "nothing was seen after the start");
   });
 });

@@ -13,7 +13,7 @@ import { simulateWithBound } from "./testing/thread.ts";
 const ANSWER_AGE_MS = 500;
 
 /** A scenario costs by its nodes and its seconds. `make test-long` runs the large and long ones, and each to its very end. */
-const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 1100;
+const MOST_NODE_SECONDS = LONG ? Number.POSITIVE_INFINITY : 800;
 const AFTERMATH_SECONDS = 70;
 
 const folder = fileURLToPath(new URL("./scenarios", import.meta.url));

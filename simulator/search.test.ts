@@ -26,7 +26,7 @@ test(`what must hold does in ${FAULTS} random faults`, async () => {
 });
 
 /** Each of `DEFECTS` has its own history in defects.test.ts; these are found by chance, and made small. The first world of the seed has them. */
-const FOUND_AT_ONCE = { "fence-on-api-outage": 8, ...(LONG && { "fence-lost-agent": 28 }) };
+const FOUND_AT_ONCE = LONG ? { "fence-on-api-outage": 8, "fence-lost-agent": 28 } : {};
 
 for (const [defect, seed] of Object.entries(FOUND_AT_ONCE)) {
   test(`a planted defect is found: ${DEFECTS[defect]?.summary}`, async () => {

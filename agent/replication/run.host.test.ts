@@ -130,17 +130,18 @@ describe("a run", { skip }, () => {
     assert.deepEqual(await snapshots(lab.n2, root), [snapshot]);
   });
 
-  test("keeps as many snapshots as the retention says, the user's and the other job's besides", async () => {
-    const mine = anyZfs.skip ? [] : ["0"];
-    for (const name of mine) await lab.n1.machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@${name}`);
-    const retention = { source: 2, target: 3 };
-    const made: string[] = [];
-    for (let i = 0; i < 4; i++) made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
-    const other = succeeded(await run({}, request({ job: `${vmid}-1`, volumes: [root], target: "n2" })));
-    made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
-    assert.deepEqual(await snapshots(lab.n1, root), [...mine, ...made.slice(3, 4), other.snapshot, ...made.slice(4)]);
-    assert.deepEqual(await snapshots(lab.n2, root), [...made.slice(2, 4), other.snapshot, ...made.slice(4)]);
-  });
+  if (LONG)
+    test("keeps as many snapshots as the retention says, the user's and the other job's besides", async () => {
+      const mine = anyZfs.skip ? [] : ["0"];
+      for (const name of mine) await lab.n1.machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@${name}`);
+      const retention = { source: 2, target: 3 };
+      const made: string[] = [];
+      for (let i = 0; i < 4; i++) made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
+      const other = succeeded(await run({}, request({ job: `${vmid}-1`, volumes: [root], target: "n2" })));
+      made.push(succeeded(await run({}, request({ volumes: [root], retention }))).snapshot);
+      assert.deepEqual(await snapshots(lab.n1, root), [...mine, ...made.slice(3, 4), other.snapshot, ...made.slice(4)]);
+      assert.deepEqual(await snapshots(lab.n2, root), [...made.slice(2, 4), other.snapshot, ...made.slice(4)]);
+    });
 
   test("turns round: what was the target becomes the source and sends the difference only", async () => {
     succeeded(await run());
@@ -211,15 +212,16 @@ describe("a refusal", { skip }, () => {
 });
 
 describe("a broken run", { skip }, () => {
-  test("the receiving command is killed: said so, nothing to be seen on the target, the next run is right", async () => {
-    const result = run({ onProgress: () => {} }, request({ volumes: [root], bytesPerSecond: 2_000_000 }));
-    await until("the receive", async () => (await receivers()).length > 0);
-    for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
-    assert.match(failed(await result, "CommandFailed").message, /SIGKILL|exit code 255/);
-    assert.equal((await lab.n2.storage.inspect([root]))[0]?.exists, false);
-    succeeded(await run());
-    await same(root);
-  });
+  if (LONG)
+    test("the receiving command is killed: said so, nothing to be seen on the target, the next run is right", async () => {
+      const result = run({ onProgress: () => {} }, request({ volumes: [root], bytesPerSecond: 2_000_000 }));
+      await until("the receive", async () => (await receivers()).length > 0);
+      for (const pid of await receivers()) await shell(lab.n2, `kill -KILL ${pid}`);
+      assert.match(failed(await result, "CommandFailed").message, /SIGKILL|exit code 255/);
+      assert.equal((await lab.n2.storage.inspect([root]))[0]?.exists, false);
+      succeeded(await run());
+      await same(root);
+    });
 
   test("the receiving command is killed in a difference: the target stays as it was, the next run is right", async () => {
     succeeded(await run());
@@ -245,19 +247,20 @@ describe("a broken run", { skip }, () => {
     await same(root);
   });
 
-  test("the target's storage dies in the middle: the next run after its return is right", async () => {
-    succeeded(await run({}, request({ volumes: [root] })));
-    await scribble(lab.n1, root, { mib: 3, at: 4 });
-    const result = run({}, request({ volumes: [root, data], bytesPerSecond: 1_000_000 }));
-    await until("the receive", async () => (await receivers()).length > 0);
-    await lab.n2.machine.crash();
-    assert.equal((await result).outcome, "Failed");
-    failed(await run(), "StorageMissing");
-    await lab.n2.machine.recover();
-    succeeded(await run());
-    await same(root);
-    await same(data);
-  });
+  if (LONG)
+    test("the target's storage dies in the middle: the next run after its return is right", async () => {
+      succeeded(await run({}, request({ volumes: [root] })));
+      await scribble(lab.n1, root, { mib: 3, at: 4 });
+      const result = run({}, request({ volumes: [root, data], bytesPerSecond: 1_000_000 }));
+      await until("the receive", async () => (await receivers()).length > 0);
+      await lab.n2.machine.crash();
+      assert.equal((await result).outcome, "Failed");
+      failed(await run(), "StorageMissing");
+      await lab.n2.machine.recover();
+      succeeded(await run());
+      await same(root);
+      await same(data);
+    });
 
   test("the target is not there: unreachable, and no snapshot was made for nothing", async () => {
     const { client } = lab;
@@ -339,27 +342,28 @@ function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
 }
 
 describe("the surroundings", { skip }, () => {
-  test("a full target is said to be full, keeps its old copy, and is caught up with when there is room", async () => {
-    await using small = await TwoNodes.start({ n2: (underTest.isKernelZfs ? 256 : 128) * MIB });
-    const volume = volumeRef("root");
-    await small.n1.storage.ensureVolume(volume, { sizeBytes: 48 * MIB });
-    await scribble(small.n1, volume, { mib: 4 });
-    const job = { job: "100-0", source: "n1", target: "n2", volumes: [volume] };
-    succeeded(await replicate(job, small.parts(small.n1, small.n2)));
-    const before = await checksum(small.n2, volume);
-    const fill = `zfs create -o reservation=$(($(zfs get -Hp -o value available tank) - ${20 * MIB})) tank/filler`;
-    await shell(small.n2, anyZfs.skip ? "fallocate -l 90M /run/pool/guests/filler" : fill);
-    await scribble(small.n1, volume, { mib: 40, at: 4 });
-    const full = failed(await replicate(job, small.parts(small.n1, small.n2)), "NoSpace");
-    assert.equal(full.class, "environment");
-    assert.equal(await checksum(small.n2, volume), before);
-    await shell(
-      small.n2,
-      anyZfs.skip ? "rm /run/pool/guests/filler; sync -f /run/pool/guests" : "zfs set reservation=none tank/filler",
-    );
-    succeeded(await replicate(job, small.parts(small.n1, small.n2)));
-    assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
-  });
+  if (LONG)
+    test("a full target is said to be full, keeps its old copy, and is caught up with when there is room", async () => {
+      await using small = await TwoNodes.start({ n2: (underTest.isKernelZfs ? 256 : 128) * MIB });
+      const volume = volumeRef("root");
+      await small.n1.storage.ensureVolume(volume, { sizeBytes: 48 * MIB });
+      await scribble(small.n1, volume, { mib: 4 });
+      const job = { job: "100-0", source: "n1", target: "n2", volumes: [volume] };
+      succeeded(await replicate(job, small.parts(small.n1, small.n2)));
+      const before = await checksum(small.n2, volume);
+      const fill = `zfs create -o reservation=$(($(zfs get -Hp -o value available tank) - ${20 * MIB})) tank/filler`;
+      await shell(small.n2, anyZfs.skip ? "fallocate -l 90M /run/pool/guests/filler" : fill);
+      await scribble(small.n1, volume, { mib: 40, at: 4 });
+      const full = failed(await replicate(job, small.parts(small.n1, small.n2)), "NoSpace");
+      assert.equal(full.class, "environment");
+      assert.equal(await checksum(small.n2, volume), before);
+      await shell(
+        small.n2,
+        anyZfs.skip ? "rm /run/pool/guests/filler; sync -f /run/pool/guests" : "zfs set reservation=none tank/filler",
+      );
+      succeeded(await replicate(job, small.parts(small.n1, small.n2)));
+      assert.equal(await checksum(small.n2, volume), await checksum(small.n1, volume));
+    });
 
   // An emulated machine would need hours to make so many.
   const [datasets, each] = underTest.name === "zfs-fuse" && LONG ? [250, 260] : [10, 30];

@@ -9,6 +9,7 @@ import { dump, load, loadAll } from "js-yaml";
 import { serveHealth } from "../../kube/index.ts";
 import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
+import { LONG } from "../../lib/testing/long.ts";
 import { ensureBinaries, SHORT_LIVED_GO, whyNotAvailable } from "../../tools/index.ts";
 
 const chart = import.meta.dirname;
@@ -214,50 +215,63 @@ describe("the chart with helm", { skip }, () => {
     assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
   });
 
-  it("is installed under another name in another namespace after the one command of its documentation", async () => {
-    const [name, namespace] = ["other", "elsewhere"];
-    const again = () => helm("install", name, chart, IMAGE, "--namespace", namespace, "--create-namespace");
-    await assert.rejects(again(), /invalid ownership metadata/);
-    const documented = readFileSync(join(chart, "README.md"), "utf8").match(/^kubectl annotate crd .*$/m)?.[0] ?? "";
-    const command = documented.replace("=NAMESPACE", `=${namespace}`).replace("=NAME", `=${name}`).split(/ +/).slice(1);
-    await kubectl(...command);
-    assert.match(await again(), /Quorate 0\.1\.0 is installed in namespace elsewhere/);
-    assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
-    const policies = await kubectl("get", "validatingadmissionpolicies", "-o", "yaml");
-    assert.match(policies, /system:serviceaccount:elsewhere:quorate-agent/);
-    assert.doesNotMatch(policies, /system:serviceaccount:quorate/, "the accounts of the former installation");
-    await helm("uninstall", name, "--namespace", namespace);
-    const back = ["--overwrite", "meta.helm.sh/release-name=quorate", `meta.helm.sh/release-namespace=${NAMESPACE}`];
-    await kubectl("annotate", "crd", "--selector=app.kubernetes.io/part-of=quorate", ...back);
-  });
-
-  it("takes up what it kept when it is installed again, and deletes it when crds.keep is off", async () => {
-    await install("--set=crds.keep=false");
+  it("takes up what it kept when it is installed again", async () => {
+    await install();
     assert.match(await kubectl("get", "clusters", "--namespace=default"), /lab/);
-    await uninstall();
-    await kubectl("wait", "--for=delete", "crd", "--selector=app.kubernetes.io/name=quorate", "--timeout=120s");
   });
 
-  it("upgrades the kinds of an older release", async () => {
-    const older = join(folder, "older");
-    cpSync(chart, older, { recursive: true });
-    const file = join(older, "files/crds/cluster.yaml");
-    const definition = load(readFileSync(file, "utf8")) as Definition;
-    for (const version of definition.spec.versions) version.additionalPrinterColumns = [];
-    writeFileSync(file, dump(definition));
-    const columns = () =>
-      kubectl(
-        "get",
-        "crd",
-        "clusters.quorate.dev",
-        "-o",
-        "jsonpath={.spec.versions[0].additionalPrinterColumns[*].name}",
-      );
-    await helm("install", "quorate", older, IMAGE, "--namespace", NAMESPACE, "--create-namespace");
-    assert.doesNotMatch(await columns(), /Quorate/);
-    await helm("upgrade", "quorate", chart, IMAGE, "--namespace", NAMESPACE);
-    assert.match(await columns(), /Quorate/);
-  });
+  if (LONG)
+    it("is installed under another name in another namespace after the one command of its documentation", async () => {
+      await uninstall();
+      const [name, namespace] = ["other", "elsewhere"];
+      const again = () => helm("install", name, chart, IMAGE, "--namespace", namespace, "--create-namespace");
+      await assert.rejects(again(), /invalid ownership metadata/);
+      const documented = readFileSync(join(chart, "README.md"), "utf8").match(/^kubectl annotate crd .*$/m)?.[0] ?? "";
+      const command = documented
+        .replace("=NAMESPACE", `=${namespace}`)
+        .replace("=NAME", `=${name}`)
+        .split(/ +/)
+        .slice(1);
+      await kubectl(...command);
+      assert.match(await again(), /Quorate 0\.1\.0 is installed in namespace elsewhere/);
+      assert.match(await kubectl("get", "quorate", "--namespace=default"), /cluster\.quorate\.dev\/lab/);
+      const policies = await kubectl("get", "validatingadmissionpolicies", "-o", "yaml");
+      assert.match(policies, /system:serviceaccount:elsewhere:quorate-agent/);
+      assert.doesNotMatch(policies, /system:serviceaccount:quorate/, "the accounts of the former installation");
+      await helm("uninstall", name, "--namespace", namespace);
+      const back = ["--overwrite", "meta.helm.sh/release-name=quorate", `meta.helm.sh/release-namespace=${NAMESPACE}`];
+      await kubectl("annotate", "crd", "--selector=app.kubernetes.io/part-of=quorate", ...back);
+    });
+
+  if (LONG)
+    it("deletes kinds and objects with the release when crds.keep is off", async () => {
+      await install("--set=crds.keep=false");
+      assert.match(await kubectl("get", "clusters", "--namespace=default"), /lab/);
+      await uninstall();
+      await kubectl("wait", "--for=delete", "crd", "--selector=app.kubernetes.io/name=quorate", "--timeout=120s");
+    });
+
+  if (LONG)
+    it("upgrades the kinds of an older release", async () => {
+      const older = join(folder, "older");
+      cpSync(chart, older, { recursive: true });
+      const file = join(older, "files/crds/cluster.yaml");
+      const definition = load(readFileSync(file, "utf8")) as Definition;
+      for (const version of definition.spec.versions) version.additionalPrinterColumns = [];
+      writeFileSync(file, dump(definition));
+      const columns = () =>
+        kubectl(
+          "get",
+          "crd",
+          "clusters.quorate.dev",
+          "-o",
+          "jsonpath={.spec.versions[0].additionalPrinterColumns[*].name}",
+        );
+      await helm("install", "quorate", older, IMAGE, "--namespace", NAMESPACE, "--create-namespace");
+      assert.doesNotMatch(await columns(), /Quorate/);
+      await helm("upgrade", "quorate", chart, IMAGE, "--namespace", NAMESPACE);
+      assert.match(await columns(), /Quorate/);
+    });
 
   it("serves metrics of agents at the address of the node, or where it is told, and the kubelet asks there", async () => {
     const agent = async (...args: string[]) => {

@@ -603,7 +603,7 @@
         - { network: 10.6.0.0/24 }
       storage: []
   error: |-
-    Error from server (BadRequest): error when creating "STDIN": Cluster in version "v1alpha1" cannot be handled as a Cluster: strict decoding error: unknown field "spec.storage"
+    Error from server (BadRequest): Cluster in version "v1alpha1" cannot be handled as a Cluster: strict decoding error: unknown field "spec.storage"
 
 - name: the first of two links without numbers removed
   before:

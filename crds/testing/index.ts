@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { API_VERSION } from "../index.ts";
+import { crdManifests } from "../manifests.ts";
 import type { Manifest, Row } from "../testdata/table.ts";
+
+let plurals: ReadonlyMap<string, string> | undefined;
 
 /** An API server that serves all kinds. The caller stops it. */
 export function startApi(): Promise<ControlPlane> {
@@ -32,13 +35,18 @@ export async function complaint(controlPlane: ControlPlane, args: string[], inpu
  * a row that has one needs a namespace of its own.
  */
 export async function tryRow(controlPlane: ControlPlane, row: Row, namespace: string): Promise<string | undefined> {
-  if (row.before !== undefined) {
-    const { kind, metadata, status } = row.before;
-    await controlPlane.kubectl(["apply", "-f", "-"], { input: text(row.before, namespace) });
-    const patch = ["patch", kind, metadata.name, "-n", namespace, "--subresource=status", "--type=merge", "-p"];
-    if (status !== undefined) await controlPlane.kubectl([...patch, JSON.stringify({ status })]);
+  const manifest = text(row.manifest, namespace);
+  if (row.before === undefined) {
+    plurals ??= new Map(crdManifests().map(({ spec }) => [spec.names.kind, spec.names.plural]));
+    // With --raw, kubectl reads no discovery and no OpenAPI document, which is most of its time.
+    const path = `/apis/${API_VERSION}/namespaces/${namespace}/${plurals.get(row.manifest.kind)}`;
+    return complaint(controlPlane, ["create", `--raw=${path}?dryRun=All&fieldValidation=Strict`, "-f", "-"], manifest);
   }
-  return complaint(controlPlane, ["apply", "--dry-run=server", "-f", "-"], text(row.manifest, namespace));
+  const { kind, metadata, status } = row.before;
+  await controlPlane.kubectl(["apply", "-f", "-"], { input: text(row.before, namespace) });
+  const patch = ["patch", kind, metadata.name, "-n", namespace, "--subresource=status", "--type=merge", "-p"];
+  if (status !== undefined) await controlPlane.kubectl([...patch, JSON.stringify({ status })]);
+  return complaint(controlPlane, ["apply", "--dry-run=server", "-f", "-"], manifest);
 }
 
 /** Makes all the namespaces with one command. */

@@ -25,7 +25,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   const env = { QUORATE_STORAGE: storage };
   return {
     [`${storage}-runs`]: { about: `replication runs ${on}`, also: replication("run", "removal", "guest-mark"), env },
-    [`${storage}-cases`]: { about: `corner cases of replication ${on}`, also: replication("cases"), env },
+    [`${storage}-cases`]: { about: `corner cases of replication ${on}`, only: replication("cases"), env },
     [`${storage}-copies`]: { about: `copies on several nodes ${on}`, only: replication("copies"), env },
     [`${storage}-killed`]: { about: `killed transfers ${on}`, only: replication("killed"), env },
     [`${storage}-driver`]: {
@@ -37,8 +37,8 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   };
 }
 
-const FEW_RUNS = replication("run", "cases", "removal", "guest-mark");
-const MANY_RUNS = replication("copies", "killed");
+const FEW_RUNS = replication("run", "removal", "guest-mark");
+const MANY_RUNS = replication("cases", "copies", "killed");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
   upgrade: {
@@ -71,6 +71,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "crds/surface.api.test.ts",
     ],
   },
+  reinstall: {
+    about: "a chart that is installed again or upgraded, and objects that are deleted and applied again",
+    only: ["controllers/membership/adoption.api.test.ts"],
+    also: ["charts/quorate/chart.api.test.ts", "crds/applied-again.api.test.ts"],
+  },
   deadlines: {
     about: "the keeper and the QDevice, held to their deadlines in real time; needs an idle machine",
     also: ["keeper/keeper.host.test.ts", "keeper/contact.host.test.ts", "agent/qdevice/qdevice.host.test.ts"],
@@ -90,7 +95,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: MANY_RUNS,
     also: FEW_RUNS,
   },
-  btrfs: { about: "replication on btrfs", only: MANY_RUNS, also: FEW_RUNS, env: { QUORATE_STORAGE: "btrfs" } },
+  btrfs: {
+    about: "replication on btrfs",
+    only: MANY_RUNS,
+    also: [...FEW_RUNS, "agent/storage/btrfs/btrfs.host.test.ts"],
+    env: { QUORATE_STORAGE: "btrfs" },
+  },
   images: { about: "all formats of images, and downloads through a proxy", also: ["agent/images/images.host.test.ts"] },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { LONG } from "../../../lib/testing/long.ts";
 import type { Host } from "../../host/index.ts";
 import {
   branchConformance,
@@ -141,31 +142,32 @@ describe("btrfs", { skip }, () => {
     assert.equal(await sh(`head -c 5 ${path}`), "newer");
   });
 
-  it("is ended at every step of a failover and of the way back: the next agent goes on, and nothing is lost", async () => {
-    for (let step = 0, isEnded = true; isEnded; step++) {
-      const { root, path } = await made(on, 200 + step);
-      const from = await snapshot(on.here, root, 1);
-      await carry(on, root, { to: from });
-      await sh(`printf later | dd of=${path} conv=notrunc`);
-      const goOn = async ({ here, there }: Pick<StoragesUnderTest, "here" | "there">) => {
-        await sh(`printf other | dd of=${(await there.activate(root, root.guest)).path} conv=notrunc`);
-        const to = (await there.inspect([root]))[0]?.versions[1] ?? (await snapshot(there, root, 2));
-        const [old] = await here.inspect([root]);
-        if (old?.replicaOf === undefined) await here.replication?.branchOff(root, `${root.vmid}-0`, from, 0, true);
-        if (old?.versions.length === 1) await carry({ ...on, here: there, there: here }, root, { from, to });
-      };
-      isEnded = false;
-      await goOn(storagesOn(endedAt(step, on.host))).catch((error: unknown) => {
-        assert.match(String(error), /the agent has ended/);
-        isEnded = true;
-      });
-      await goOn(on);
-      const disk = (await on.here.activate(root, root.guest)).path;
-      const found = await sh(`head -qc 5 ${disk} /run/here/kept-vm-${root.vmid}-*/last/disk.raw`);
-      assert.match(found, /^other(later)+$/, `step ${step}`);
-      assert.ok(isEnded || step > 10, `only ${step} steps`);
-    }
-  });
+  if (LONG)
+    it("is ended at every step of a failover and of the way back: the next agent goes on, and nothing is lost", async () => {
+      for (let step = 0, isEnded = true; isEnded; step++) {
+        const { root, path } = await made(on, 200 + step);
+        const from = await snapshot(on.here, root, 1);
+        await carry(on, root, { to: from });
+        await sh(`printf later | dd of=${path} conv=notrunc`);
+        const goOn = async ({ here, there }: Pick<StoragesUnderTest, "here" | "there">) => {
+          await sh(`printf other | dd of=${(await there.activate(root, root.guest)).path} conv=notrunc`);
+          const to = (await there.inspect([root]))[0]?.versions[1] ?? (await snapshot(there, root, 2));
+          const [old] = await here.inspect([root]);
+          if (old?.replicaOf === undefined) await here.replication?.branchOff(root, `${root.vmid}-0`, from, 0, true);
+          if (old?.versions.length === 1) await carry({ ...on, here: there, there: here }, root, { from, to });
+        };
+        isEnded = false;
+        await goOn(storagesOn(endedAt(step, on.host))).catch((error: unknown) => {
+          assert.match(String(error), /the agent has ended/);
+          isEnded = true;
+        });
+        await goOn(on);
+        const disk = (await on.here.activate(root, root.guest)).path;
+        const found = await sh(`head -qc 5 ${disk} /run/here/kept-vm-${root.vmid}-*/last/disk.raw`);
+        assert.match(found, /^other(later)+$/, `step ${step}`);
+        assert.ok(isEnded || step > 10, `only ${step} steps`);
+      }
+    });
 
   it("changes nothing of a volume whose record is lost, and takes no other file system for an empty storage", async () => {
     const { root, path } = await made(on, 144);
