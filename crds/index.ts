@@ -56,6 +56,16 @@ export {
   withoutHa,
 } from "./lifecycle.ts";
 export { lackingHardware, whyNotStartable } from "./machine-fit.ts";
+export {
+  CORDONED,
+  DRAINED,
+  isCordoned,
+  REBOOT_ANNOTATION,
+  rebootRequestedAt,
+  votesOf,
+  wantsMaintenance,
+  whyQuorumNeeds,
+} from "./maintenance.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
 export {
   AGENT_SIGNER,

@@ -28,6 +28,7 @@ export const MANAGERS = {
   console: "quorate-console",
   snapshots: "quorate-snapshots",
   drills: "quorate-drills",
+  drain: "quorate-drain",
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
@@ -134,6 +135,7 @@ export const WRITERS: readonly Writer[] = [
     owns: status("state", "lastTransitionTime", "fence.lastFence"),
     sets: [annotation(HOST_OFF_ANNOTATION)],
   },
+  { kind: "ClusterNode", manager: MANAGERS.drain, who: "drain controller", owns: conditions("Cordoned", "Drained") },
   { kind: "ClusterNode", manager: MANAGERS.haProof, who: "CRM", owns: status("fence.proofReasons") },
   { kind: "ClusterNode", manager: MANAGERS.haFence, who: "CRM", owns: status("fence.order") },
   { kind: "ClusterNode", ...OWN_AGENT, owns: ["status"] },

@@ -25,6 +25,7 @@ export {
   NAMESPACES,
   type Namespace,
   NODES,
+  type Node,
   PODS,
   type Pod,
   SECRETS,

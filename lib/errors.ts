@@ -73,6 +73,8 @@ const REASONS = {
     "NodeLeaves",
     "NotAllDone",
     "NotOurs",
+    "RebootRefused",
+    "TooLateToCancel",
     "NotSupported",
     "NothingSelected",
     "NothingToAdopt",
@@ -101,6 +103,7 @@ const REASONS = {
     "WatchdogDoesNotReset",
   ],
   environment: [
+    "RebootFailed",
     "ApiServerCertificate",
     "AuthKeyInUse",
     "AuthorityBroken",

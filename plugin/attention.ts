@@ -12,7 +12,7 @@ export interface Concern {
 /** True is bad. */
 const BAD_WHEN_TRUE = new Set(["Failed", "Error", "QuorumOverridden", "AddressDrift"]);
 /** Either value is normal. */
-const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable"]);
+const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned"]);
 /** Controllers that run have called a silent agent lost long before. */
 const UNNOTICED_MS = 30_000;
 

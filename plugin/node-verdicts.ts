@@ -6,10 +6,12 @@ import {
   type Guest,
   type HAResource,
   hadDisks,
+  isCordoned,
   isLeaving,
   type NodeData,
   type ResolvedRule,
   UNKNOWN_TIME,
+  wantsMaintenance,
   whyNotStartable,
 } from "../crds/index.ts";
 import { named } from "../lib/named.ts";
@@ -56,7 +58,8 @@ export function nodeVerdicts(view: ClusterView, resource: HAResource, guest: Gue
     const isHere = record.node === name;
     const against = objection(inMove.get(name), node, { view, resource, guest, preference });
     const lacks = lackOf(inRecovery.get(name), named(named(seen.guests, id)?.data ?? {}, name));
-    const verdict = isHere ? here(against) : (against ?? `${rank(priority, best, preference)}${lacks ?? ""}`);
+    const ranked = isCordoned(node) ? "cordoned: only as a last resort" : rank(priority, best, preference);
+    const verdict = isHere ? here(against) : (against ?? `${ranked}${lacks ?? ""}`);
     return {
       node: name,
       state: node.status?.state ?? "not joined",
@@ -149,7 +152,7 @@ function unusable(node: ClusterNode): string {
   const state = node.status?.state;
   if (state === undefined) return `${name} has not joined yet`;
   if (isLeaving(node)) return `${name} leaves the cluster`;
-  if (state === "Maintenance" || node.spec.availability === "Maintenance") return `${name} is in maintenance`;
+  if (state === "Maintenance" || wantsMaintenance(node)) return `${name} is in maintenance`;
   if (state !== "Online") return `${name} is ${state}`;
   return `the agent of ${name} is not ready (${findCondition(node, "AgentReady")?.reason})`;
 }

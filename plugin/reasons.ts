@@ -5,6 +5,7 @@ import {
   type HAResource,
   implicitResource,
   isLeaving,
+  wantsMaintenance,
 } from "../crds/index.ts";
 import { duration } from "./age.ts";
 import { outOfDate } from "./attention.ts";
@@ -161,7 +162,7 @@ function maintenance({ view, resource }: Case): string[] {
   if (node === undefined) return [];
   const soon = "the guest moves away as soon as another node can take it";
   if (isLeaving(node)) return [`its node ${node.metadata.name} leaves the cluster: ${soon}`];
-  return node.spec.availability === "Maintenance" ? [`its node ${node.metadata.name} is in maintenance: ${soon}`] : [];
+  return wantsMaintenance(node) ? [`its node ${node.metadata.name} is in maintenance: ${soon}`] : [];
 }
 
 function agentSilent({ view, resource }: Case): string[] {

@@ -7,6 +7,7 @@ import {
   NOT_CONFIRMED,
   type ReplicationJob,
   type ReplicationRun,
+  wantsMaintenance,
 } from "../crds/index.ts";
 import { progressText } from "./age.ts";
 import { concerns, isBad, outOfDate } from "./attention.ts";
@@ -206,7 +207,7 @@ function nodeReport(view: ClusterView, node: ClusterNode): NodeReport {
     nodeId: status?.nodeId,
     votes: status?.votes ?? spec.votes,
     state: status?.state,
-    availability: spec.availability,
+    availability: wantsMaintenance(node) ? "Maintenance" : spec.availability,
     member: holds(node, "Member"),
     guests: view.guests.filter((guest) => guest.status?.nodeName === metadata.name).length,
     addresses: (status?.links ?? []).flatMap(({ address }) => address ?? []),

@@ -3,6 +3,7 @@ import {
   CLUSTERS,
   type Cluster,
   type DisarmMode,
+  DRAINED,
   findCondition,
   GUESTS,
   HA_RESOURCES,
@@ -23,14 +24,20 @@ export async function setMaintenance(client: Api, namespace: string, node: strin
   const before = await client.get(CLUSTER_NODES, key);
   if (before === undefined) throw notFound("ClusterNode", "clusternodes", node, namespace);
   const availability = on ? "Maintenance" : "Active";
-  if (before.spec.availability === availability) return `${node}: maintenance is ${on ? "on" : "off"} already`;
+  const drained =
+    !on &&
+    findCondition(before, DRAINED) &&
+    `${node}: stays in maintenance, because it is drained; kubectl uncordon ${node} ends that`;
+  if (before.spec.availability === availability)
+    return drained || `${node}: maintenance is ${on ? "on" : "off"} already`;
   try {
     await client.mergePatch(CLUSTER_NODES, key, { spec: { availability } }, { fieldManager: FIELD_MANAGER });
   } catch (error) {
     if (error instanceof NotFoundError) throw notFound("ClusterNode", "clusternodes", node, namespace);
     throw error;
   }
-  if (!on) return `${node}: maintenance ends; the guests that left come back, unless their failback is Never`;
+  if (!on)
+    return drained || `${node}: maintenance ends; the guests that left come back, unless their failback is Never`;
   const [{ items }, all] = await Promise.all([
     client.list(HA_RESOURCES, { namespace }),
     client.list(GUESTS, { namespace }),

@@ -16,6 +16,7 @@ export const REFERENCE_POLICY: CrmPolicy = {
   apartBeforePreference: false,
   startWaitsForAgents: false,
   pausesAfterFailure: false,
+  balanceSettles: false,
   moveClearsHome: false,
   apartHoldsForSets: false,
   homeOutlastsFailedMove: false,

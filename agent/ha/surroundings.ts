@@ -6,6 +6,7 @@ import {
   findCondition,
   type IsolationPolicy,
   STORE_WENT_BACK,
+  wantsMaintenance,
 } from "../../crds/index.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { CorosyncSight, Quorum } from "../corosync/index.ts";
@@ -59,7 +60,7 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
       cluster?.spec.ha.disarm !== undefined &&
       armed?.status === "False" &&
       (armed.reason === DISARM_AGREED || armed.reason === DISARMED),
-    maintenance: self?.spec.availability === "Maintenance",
+    maintenance: wantsMaintenance(self),
     hasLeft: membership.hasLeft,
     isolation: isolationOf(parts),
     ...shutdown.view(cluster?.spec.ha.shutdownPolicy),

@@ -6,6 +6,7 @@ import {
   type HAResource,
   NOT_CONFIRMED,
   resourcesOf,
+  wantsMaintenance,
 } from "../../crds/index.ts";
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -39,7 +40,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
 
 /** The state follows the wish a moment later. */
 function withMaintenance(node: ClusterNode): ClusterNode {
-  const isAsked = node.spec.availability === "Maintenance" && node.status?.state === "Online";
+  const isAsked = wantsMaintenance(node) && node.status?.state === "Online";
   return isAsked ? { ...node, status: { ...node.status, state: "Maintenance" } } : node;
 }
 

@@ -1,3 +1,3 @@
 /** `kubectl quorate create guest`: from an image to a machine that runs. */
 export { addCreating } from "./command.ts";
-export { GUEST_LABEL } from "./objects.ts";
+export { cloudInitSecretName, GUEST_LABEL } from "./objects.ts";

@@ -5,6 +5,10 @@ import { type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts
 /** On all objects of one machine, with its name. Its ReplicationPolicy selects the Guest by it. */
 export const GUEST_LABEL = "quorate.dev/guest";
 
+export function cloudInitSecretName(guest: string): string {
+  return `${guest}-cloud-init`;
+}
+
 /** What the user asks for, with the contents of the files. */
 export interface Request {
   readonly namespace: string;
@@ -47,7 +51,7 @@ export function objectsOf(request: Request, storageName: string): NewObject[] {
     // Through JSON, which leaves out what is not given.
     return { type, object: JSON.parse(JSON.stringify({ ...object, ...content })) as KubeObject };
   };
-  const secretName = `${name}-cloud-init`;
+  const secretName = cloudInitSecretName(name);
   const policy = { guestSelector: { matchLabels: labels }, targets: { count: copies }, schedule };
   const hasSecret = password !== undefined || userData !== undefined;
   return [

@@ -29,6 +29,8 @@ export interface CrmPolicy {
   readonly startWaitsForAgents: boolean;
   /** After a failed move there is a pause before the next one. The same holds when a guest did not start where the balance had sent it. */
   readonly pausesAfterFailure: boolean;
+  /** The balance prefers live moves, waits for the loads after a move, and leaves a guest that it has moved alone for a while. */
+  readonly balanceSettles: boolean;
   /** A move that a person asked for ends the wish to go home after maintenance. */
   readonly moveClearsHome: boolean;
   /** A guest keeps the wish to go home until it has arrived there, so a move that failed is tried again. */
@@ -59,6 +61,7 @@ export const QUORATE_POLICY: CrmPolicy = {
   apartBeforePreference: true,
   startWaitsForAgents: true,
   pausesAfterFailure: true,
+  balanceSettles: true,
   moveClearsHome: true,
   apartHoldsForSets: true,
   homeOutlastsFailedMove: true,

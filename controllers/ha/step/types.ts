@@ -117,6 +117,8 @@ export interface GuestRecord {
   readonly moveBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
   /** Volatile: how many moves in a row ended in a failed start. Before this time it is not moved for the balance. */
   readonly balanceBackoff?: { readonly failures: number; readonly notBefore: Milliseconds };
+  /** Volatile: when the balance last chose it. */
+  readonly balancedAt?: Milliseconds;
   /** Filled when the guest is recovered, for HAResource.status.lastFailover. Without `fencedAt`, its node lives and has lost its data. */
   readonly failover?: { readonly from: string; readonly fencedAt?: Milliseconds };
 }
@@ -201,6 +203,8 @@ export interface NodeView {
   readonly agentMode: AgentMode;
   /** The operator's maintenance flag (ClusterNode.spec.maintenance). In effect once the agent's mode is Maintenance. */
   readonly maintenance: boolean;
+  /** Its Kubernetes Node is cordoned: its guests stay, and it gets others only as a last resort. */
+  readonly cordoned?: boolean;
   /** It leaves the cluster: it gets no more guests, and those that are there move away. Absent: it stays. */
   readonly leaving?: boolean;
   /** Who holds the node's lease: its agent, the CRM (taken as the fence), or nobody. */
