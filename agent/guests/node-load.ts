@@ -18,7 +18,7 @@ export interface Sample {
 
 /** Peaks shorter than this are no reason to move a guest. */
 const SMOOTHED_OVER_MS = 60_000;
-/** The load of a host and all its guests is one write, at most this often, and only after a relevant change. */
+/** The load of a host and all its guests is one write, at most this often, and only after a relevant change. A guest that comes or goes is shown at once. */
 const SHOWN_EVERY_MS = 60_000;
 const MATTERS = { share: 0.1, cpuMillicores: 50, memoryBytes: 16 * 1024 * 1024 };
 
@@ -80,7 +80,9 @@ export interface NodeLoadOptions {
 export class NodeLoad {
   readonly #options: NodeLoadOptions;
   #guests = new Map<string, Course>();
-  #host: Course | undefined;
+  #host: Sample | undefined;
+  /** The host without its guests. Smoothed apart from them, so that a guest that moves takes its load along at once. */
+  #rest: Course | undefined;
   #shown: { readonly usage: NodeUsage; readonly at: number } | undefined;
 
   constructor(options: NodeLoadOptions) {
@@ -97,8 +99,8 @@ export class NodeLoad {
     const { clock, drivers, namespace, host } = this.#options;
     const now = clock.elapsedMs();
     const sample = hostSample(await text(host, "/proc/stat"), await text(host, "/proc/meminfo"));
-    if (sample !== undefined) this.#host = follow(this.#host, sample, now);
     const loads = await drivers.loads(guests.flatMap((guest) => guestProcess(guest, namespace) ?? []));
+    if (sample !== undefined) this.#followRest(sample, loads, now);
     for (const [guest, load] of loads)
       cpuSeconds.inc({ namespace, guest }, (spentSince(this.#guests.get(guest), load) ?? 0) / 1000);
     for (const guest of this.#guests.keys()) if (!loads.has(guest)) memoryBytes.remove({ namespace, guest });
@@ -107,20 +109,44 @@ export class NodeLoad {
     this.#show(now);
   }
 
+  #followRest(host: Sample, loads: ReadonlyMap<string, Sample>, now: number): void {
+    const spent = [...loads].map(([name, load]) => spentSince(this.#guests.get(name), load));
+    const ofHost = host.cpuMilliseconds - (this.#host ?? host).cpuMilliseconds;
+    const sample = {
+      cpuMilliseconds: (this.#rest?.sample.cpuMilliseconds ?? 0) + Math.max(0, ofHost - sum(spent)),
+      memoryBytes: Math.max(0, host.memoryBytes - sum([...loads.values()].map((load) => load.memoryBytes))),
+    };
+    // What a guest has used in the interval in which it came or went is not known.
+    const isKnown = loads.size === this.#guests.size && !spent.includes(undefined);
+    this.#rest = isKnown ? follow(this.#rest, sample, now) : { ...this.#rest, sample, at: now };
+    this.#host = host;
+  }
+
   #show(now: number): void {
     const guests = [...this.#guests].flatMap(([name, { load }]) =>
       load === undefined ? [] : [{ name, ...whole(load) }],
     );
-    if (this.#host?.load === undefined && guests.length === 0) return;
+    const rest = this.#rest?.load;
+    if (rest === undefined && guests.length === 0) return;
+    const total = (what: keyof Load) => Math.round(sum([rest, ...guests].map((load) => load?.[what])));
     const usage = {
-      ...(this.#host?.load && whole(this.#host.load)),
+      ...(rest && { cpuMillicores: total("cpuMillicores"), memoryBytes: total("memoryBytes") }),
       measurementTime: rfc3339(this.#options.clock.wallMs()),
       guests: guests.sort((a, b) => (a.name < b.name ? -1 : 1)),
     };
     const shown = this.#shown;
-    if (shown === undefined || (now - shown.at >= SHOWN_EVERY_MS && matters(shown.usage, usage)))
+    const names = ({ guests = [] }: NodeUsage) => guests.map(({ name }) => name).join();
+    if (
+      shown === undefined ||
+      names(shown.usage) !== names(usage) ||
+      (now - shown.at >= SHOWN_EVERY_MS && matters(shown.usage, usage))
+    )
       this.#shown = { usage, at: now };
   }
+}
+
+function sum(values: readonly (number | undefined)[]): number {
+  return values.reduce<number>((total, value) => total + (value ?? 0), 0);
 }
 
 function whole({ cpuMillicores, memoryBytes }: Load): Load {
