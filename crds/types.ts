@@ -1163,7 +1163,8 @@ export interface ClusterNodeStatus {
    * when the client certificate of an agent outside of Kubernetes ends soon), GuestsConfined (machines run as their own
    * users and see only their own files of the host), Accelerated (False: machines are emulated, or the host has no
    * QEMU), FencingWorks (its fence devices answer; absent without devices), Removable (why it can or cannot be removed),
-   * AddressDrift (a host name resolves to another address now).
+   * AddressDrift (a host name resolves to another address now), Cordoned (only while the Kubernetes Node is), Drained
+   * (only from kubectl drain until uncordon, which is maintenance; False: why the drain waits).
    */
   conditions?: Condition[];
 }
