@@ -1,5 +1,12 @@
 /** Chooses the node of a guest that never had one, by the CRM's placement. Pure. */
-import { bytesOf, type ClusterNode, type Guest, isLeaving, whyNotStartable } from "../../crds/index.ts";
+import {
+  bytesOf,
+  type ClusterNode,
+  type Guest,
+  isLeaving,
+  wantsMaintenance,
+  whyNotStartable,
+} from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import { type ClusterObjects, type NodeVerdict, onRecord, place, type World, worldOf } from "../ha/index.ts";
 import { lowest } from "../ranking.ts";
@@ -14,7 +21,12 @@ export interface Obstacle {
 }
 
 /** A wish for a node goes before these. */
-const WISHABLE: ReadonlySet<NodeVerdict | undefined> = new Set(["Possible", "LessPreferred", "MustStayApart"] as const);
+const WISHABLE: ReadonlySet<NodeVerdict | undefined> = new Set([
+  "Possible",
+  "LessPreferred",
+  "MustStayApart",
+  "Cordoned",
+] as const);
 
 /** The nodes of all guests while new ones are placed. A stopped guest counts too: its disks are there. */
 export class Places {
@@ -103,11 +115,13 @@ export class Places {
         return `cannot use its storage "${storage}"`;
       case "CannotStart":
         return whyNotStartable(guest, node) ?? "cannot start it";
+      case "Cordoned":
+        return "is cordoned (kubectl uncordon, or name it in spec.initialNodeName)";
       case "MustStayApart":
         return "has a guest that an HARule keeps apart from it";
       default:
         if (isLeaving(node)) return "is being removed";
-        return node.spec.availability === "Maintenance" ? "is in maintenance" : "is not online";
+        return wantsMaintenance(node) ? "is in maintenance" : "is not online";
     }
   }
 

@@ -27,6 +27,7 @@ export type Objection =
   | "NoCopy"
   | "DataTooOld"
   | "ForcedElsewhere"
+  | "Cordoned"
   | "MustStayApart";
 
 /** `OlderData` and `LessPreferred` are possible too, when no better node is left. */
@@ -97,8 +98,10 @@ function shortlist(id: string, record: Placed, purpose: Purpose, world: World): 
     .map(({ priority, nodes }) => ({ priority, nodes: nodes.filter(isNewest) }))
     .filter(({ nodes }) => nodes.length > 0);
   // Keep-apart rules may leave no node of the best class. A preference is no reason to stay down when other nodes are allowed.
-  const considered = world.policy.apartBeforePreference ? newest : newest.slice(0, 1);
-  return { newest, preferred: considered.map(({ nodes }) => open(nodes)).find((nodes) => nodes.length > 0) ?? [] };
+  const classes = (world.policy.apartBeforePreference ? newest : newest.slice(0, 1)).map(({ nodes }) => open(nodes));
+  // A cordon counts more than a preference, and less than data or downtime.
+  const uncordoned = classes.map((nodes) => nodes.filter((node) => !isCordonedFor(record, node, world)));
+  return { newest, preferred: [...uncordoned, ...classes].find((nodes) => nodes.length > 0) ?? [] };
 }
 
 /** No rule applies to the guest, and it has no home to return to. */
@@ -121,8 +124,19 @@ export function onlineClasses(id: string, record: Placed, purpose: Purpose, worl
     .sort((a, b) => b.priority - a.priority);
 }
 
-/** All objections but those that depend on other guests. */
+function isCordonedFor(record: Placed, node: string, world: World): boolean {
+  return node !== record.node && named(world.view.nodes, node)?.cordoned === true;
+}
+
+/** All objections but those that depend on other guests. A cordoned node takes only guests that cannot stay where they are. */
 function objectionTo(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
+  const objection = obstacleOn(node, id, record, purpose, world);
+  if (objection !== undefined || !isCordonedFor(record, node, world)) return objection;
+  const canStay = (purpose === "stay" || purpose === "start") && world.placeable.includes(record.node);
+  return canStay || record.node === "" ? "Cordoned" : undefined;
+}
+
+function obstacleOn(node: string, id: string, record: Placed, purpose: Purpose, world: World): Objection | undefined {
   if (!world.placeable.includes(node)) return "NotOnline";
   const preference = world.rules.preference.get(id);
   if (preference?.strict === true && named(preference.nodes, node) === undefined) return "NotAllowed";
