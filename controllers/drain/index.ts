@@ -1,0 +1,2 @@
+export { runDrain } from "./controller.ts";
+export { remainingOn, remainingText } from "./remaining.ts";

@@ -1,0 +1,71 @@
+// biome-ignore-all lint/suspicious/noExplicitAny: the tests edit objects freely
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findCondition } from "../../crds/index.ts";
+import { condition, labView } from "../../plugin/testing/lab.ts";
+import type { Work } from "../runtime/index.ts";
+import { planDrain } from "./plan.ts";
+
+const flat = (work: Work): any[] => ("work" in work ? work.work.flatMap(flat) : [work]);
+
+/** n1 is being drained, with web1 under HA on it. @returns its condition Drained, and whether its pod is released */
+function drain(change: (view: any) => void = () => {}): string {
+  const view: any = structuredClone(labView(0));
+  const [n1] = view.nodes;
+  n1.status.state = "Maintenance";
+  n1.status.conditions.push(condition("Drained", "False", "Before"));
+  change(view);
+  const labels = { "quorate.dev/cluster-namespace": "lab" };
+  const sight = {
+    kubeNode: { metadata: { name: "n1", labels }, spec: { unschedulable: true } },
+    pod: { metadata: { name: "quorate-drain-n1", deletionTimestamp: "now", finalizers: ["quorate.dev/drain"] } },
+    nodes: [n1],
+    objectsOf: () => view,
+    wallMs: 0,
+  };
+  const writes = flat(planDrain(sight as never, { releaseNamespace: "quorate-system", drainImage: "image" }).work);
+  const { reason, message } = findCondition(writes[0].object, "Drained") ?? {};
+  return `${writes.some(({ verb }) => verb === "patch") ? "released" : "held"}, ${reason}: ${message}`;
+}
+
+function web1Left(view: any): void {
+  for (const { status } of [view.guests[0], view.resources[0]]) status.nodeName = "n2";
+}
+
+test("a drain waits for each guest, and tells those that leave from those that need a person", () => {
+  const web1 = (status: object) => (view: any) => Object.assign(view.resources[0].status, status);
+  assert.match(drain(), /^held, GuestsLeaving: .* web1 waits for its turn$/);
+  assert.match(drain(web1({ state: "Migrate", targetNodeName: "n2" })), /^held, GuestsLeaving: .* web1 moves to n2$/);
+  assert.match(drain(web1({ state: "Error" })), /^held, GuestsCannotLeave: .* web1 is in the HA state Error/);
+  assert.match(
+    drain((view) =>
+      Object.assign(view.groups[0].spec, { enforcement: "Required", nodes: [{ name: "n1", priority: 1 }] }),
+    ),
+    /^held, GuestsCannotLeave: .* web1 has no other node/,
+  );
+  assert.match(
+    drain((view) => Object.assign(view.cluster.spec.ha, { disarm: "Freeze" })),
+    /^held, GuestsCannotLeave: .* disarmed/,
+  );
+  assert.match(drain(web1Left), /^released, Drained/);
+});
+
+test("an empty host waits for its maintenance, for a last process, and for a host without which it would take the quorum", () => {
+  const empty = (change: (view: any) => void) =>
+    drain((view) => {
+      web1Left(view);
+      change(view);
+    });
+  const votes = (quorum: object) => (view: any) => Object.assign(view.cluster.status.quorum, quorum);
+  const annotations = { "quorate.dev/guests": '{"web1":"2026-01-01T00:00:00Z"}' };
+  assert.match(
+    empty((view) => Object.assign(view.nodes[0].status, { state: "Online" })),
+    /^held, MaintenancePending/,
+  );
+  assert.match(
+    empty((view) => Object.assign(view.leases[0].metadata, { annotations })),
+    /^held, .* still has a process/,
+  );
+  assert.match(empty(votes({ totalVotes: 2 })), /^held, QuorumAtRisk/);
+  assert.match(empty(votes({ expectedVotes: 2, totalVotes: 2 })), /^released/, "it would wait for ever");
+});

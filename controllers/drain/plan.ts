@@ -1,0 +1,161 @@
+/** What cordon, drain and uncordon of a Kubernetes Node mean for its host. Pure. */
+import {
+  CLUSTER_NAMESPACE_LABEL,
+  CLUSTER_NODES,
+  type ClusterNode,
+  CORDONED,
+  DRAINED,
+  findCondition,
+  MANAGERS,
+  votesOf,
+  whyQuorumNeeds,
+} from "../../crds/index.ts";
+import {
+  applyStatus,
+  create,
+  identityOf,
+  type Node,
+  PODS,
+  type Pod,
+  patch,
+  remove,
+  rfc3339,
+} from "../../kube/index.ts";
+import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
+import type { ClusterObjects } from "../ha/index.ts";
+import { apart, inOrder, NOTHING, tell, type Work } from "../runtime/index.ts";
+import { FINALIZER, podFor } from "./pod.ts";
+import { remainingOn, remainingText } from "./remaining.ts";
+
+export interface HostSight {
+  /** Undefined: there is none, or it has no label that gives it to a cluster. */
+  readonly kubeNode: Node | undefined;
+  /** The ClusterNodes of the host's name, in all namespaces. */
+  readonly nodes: readonly ClusterNode[];
+  readonly pod: Pod | undefined;
+  /** Undefined: the namespace has no Cluster. */
+  readonly objectsOf: (namespace: string) => ClusterObjects | undefined;
+  readonly wallMs: number;
+}
+
+export interface DrainSettings {
+  readonly releaseNamespace: string;
+  /** Of the pods. Undefined: cordons and drains are ignored, and what they left is removed. */
+  readonly drainImage?: string | undefined;
+}
+
+export interface DrainPlan {
+  readonly work: Work;
+  readonly lookAgainMs?: number;
+}
+
+const WHILE_WAITING_MS = 1_000;
+const WHILE_DRAINED_MS = 10_000;
+
+/** The pod was evicted, or was so before. This counts only while the Node is cordoned. */
+export function looksDrained({ pod, nodes }: Pick<HostSight, "pod" | "nodes">): boolean {
+  return pod?.metadata.deletionTimestamp !== undefined || nodes.some((node) => findCondition(node, DRAINED));
+}
+
+export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
+  const { kubeNode, nodes, pod, wallMs } = sight;
+  // Only the label counts: whoever may write a ClusterNode in some namespace must not hold up the drains of any Node.
+  const namespace = kubeNode?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
+  const node = nodes.find(({ metadata }) => metadata.namespace === namespace);
+  const clearOthers = (kept?: ClusterNode) => nodes.filter((one) => one !== kept).map((one) => show(one, [], wallMs));
+  if (kubeNode === undefined || node === undefined || drainImage === undefined)
+    return { work: apart(...clearOthers(), discard(pod)) };
+
+  const isCordoned = kubeNode.spec?.unschedulable === true;
+  const isDraining = isCordoned && looksDrained({ pod, nodes: [node] });
+  const drained = isDraining ? drainedOf(node, sight.objectsOf(namespace ?? ""), wallMs) : undefined;
+  const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
+  const holds = drained?.status === "False";
+  const keepPod = (): Work => {
+    // A drained host needs no pod. It gets one again if a guest comes to run there, for the next drain.
+    if (pod === undefined)
+      return isDraining && !holds
+        ? NOTHING
+        : create(PODS, podFor(kubeNode, releaseNamespace, drainImage), MANAGERS.drain);
+    if (pod.metadata.deletionTimestamp === undefined)
+      return pod.metadata.finalizers?.includes(FINALIZER) === true || isCordoned ? NOTHING : discard(pod);
+    // Once the pod is gone, only the condition records the drain. So the cache must show it first.
+    return !isDraining || (!holds && findCondition(node, DRAINED) !== undefined) ? release(pod) : NOTHING;
+  };
+  const work = apart(
+    ...clearOthers(node),
+    inOrder(show(node, findings, wallMs), ...news(node, pod, drained), keepPod()),
+  );
+  return isDraining ? { work, lookAgainMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS } : { work };
+}
+
+function cordoned({ metadata: { name } }: ClusterNode): Finding {
+  const message = `the Kubernetes Node is cordoned: guests come here only if no other node can take them; kubectl uncordon ${name} ends that`;
+  return { type: CORDONED, status: "True", reason: "NodeCordoned", message };
+}
+
+function drainedOf(node: ClusterNode, objects: ClusterObjects | undefined, wallMs: number): Finding {
+  const { name } = node.metadata;
+  const wait = objects && waitOf(node, objects, wallMs);
+  if (wait !== undefined) return { type: DRAINED, status: "False", ...wait };
+  const message = `no guest runs here; the maintenance lasts until kubectl uncordon ${name}`;
+  return { type: DRAINED, status: "True", reason: "Drained", message };
+}
+
+function waitOf(
+  node: ClusterNode,
+  objects: ClusterObjects,
+  wallMs: number,
+): Pick<Finding, "reason" | "message"> | undefined {
+  const { name } = node.metadata;
+  const remaining = remainingOn(name, objects, wallMs);
+  const message = `the drain waits: ${remainingText(remaining)}`;
+  if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
+  if (remaining.length > 0) return { reason: "GuestsLeaving", message };
+  const risk = quorumRisk(node, objects);
+  if (risk !== undefined) return { reason: "QuorumAtRisk", message: `the drain waits: ${risk}` };
+  if (node.status?.state === "Online" && findCondition(node, "AgentReady")?.status === "True")
+    return {
+      reason: "MaintenancePending",
+      message: `the drain waits for the agent of ${name} to begin the maintenance`,
+    };
+  return undefined;
+}
+
+/** A reboot usually follows a drain. A cluster that needs this host even when all are up would wait for ever, so it does not wait. */
+function quorumRisk(node: ClusterNode, { cluster, nodes }: ClusterObjects): string | undefined {
+  const { quorum } = cluster.status ?? {};
+  const { quorate, expectedVotes = 0, neededVotes = 1 } = quorum ?? {};
+  const isMember = findCondition(node, "Member")?.status === "True";
+  const canSpare = expectedVotes - votesOf(node) >= neededVotes;
+  return quorate === true && isMember && canSpare ? whyQuorumNeeds(node, nodes, quorum) : undefined;
+}
+
+function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): Work {
+  const conditions = conditionsOf(findings, node.status?.conditions, node.metadata.generation, rfc3339(wallMs));
+  if (!ownStatusDiffers(node.status, { conditions }, [], [CORDONED, DRAINED])) return NOTHING;
+  return applyStatus(CLUSTER_NODES, { metadata: identityOf(node), status: { conditions } }, MANAGERS.drain);
+}
+
+/** The drain names only the pod, so that is where its user looks first. */
+function news(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
+  if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
+  const { reason, message } = drained;
+  const type = reason === "GuestsCannotLeave" || reason === "QuorumAtRisk" ? "Warning" : "Normal";
+  return [node, ...(pod ? [pod] : [])].map((regarding) =>
+    tell(message, { regarding, type, reason, action: "Drain" }, { node: node.metadata.name }),
+  );
+}
+
+function release({ metadata }: Pod): Work {
+  const { finalizers = [], resourceVersion } = metadata;
+  if (!finalizers.includes(FINALIZER)) return NOTHING;
+  const change = { metadata: { resourceVersion, finalizers: finalizers.filter((one) => one !== FINALIZER) } };
+  return patch(PODS, metadata, change, MANAGERS.drain);
+}
+
+/** The finalizer goes first: a pod that lingers in deletion looks evicted. */
+function discard(pod: Pod | undefined): Work {
+  if (pod === undefined) return NOTHING;
+  return inOrder(release(pod), pod.metadata.deletionTimestamp === undefined ? remove(PODS, pod) : NOTHING);
+}

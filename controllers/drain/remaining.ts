@@ -1,0 +1,92 @@
+/** Which guests keep a host from going down, and why. Pure. */
+import {
+  type AnyResource,
+  findCondition,
+  GUESTS_ANNOTATION,
+  type Guest,
+  type HAState,
+  nodeLeaseName,
+  parseRunningGuests,
+  resourcesOf,
+  withoutHa,
+} from "../../crds/index.ts";
+import { type ClusterObjects, onRecord, place, type World, worldOf } from "../ha/index.ts";
+
+export interface Remaining {
+  readonly guest: string;
+  /** The rest of a sentence that begins with the guest's name. */
+  readonly why: string;
+  /** It stays until a person acts. */
+  readonly isStuck: boolean;
+}
+
+/** In these states HA starts nothing. The guest may run all the same. */
+const AT_REST = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "Error", "Ignored"]);
+const NAMED_GUESTS = 8;
+
+/** The guests that run on the host, are about to, or move from or to it. Stopped guests stay, with their disks. */
+export function remainingOn(host: string, objects: ClusterObjects, wallMs: number): Remaining[] {
+  const resources = new Map(resourcesOf(objects).map((resource) => [resource.metadata.name, resource]));
+  const processes = processesOn(host, objects);
+  const { state, view } = onRecord(objects, wallMs);
+  const all = worldOf(state, view);
+  // Also before the maintenance has begun, the question is where the guests would go.
+  const world = { ...all, placeable: all.placeable.filter((node) => node !== host) };
+  return objects.guests.flatMap((guest) => {
+    const { name } = guest.metadata;
+    const resource = resources.get(name);
+    if (!processes.has(name) && !isOn(host, guest, resource)) return [];
+    return [{ guest: name, ...causeOf(host, guest, resource, objects, world) }];
+  });
+}
+
+/** One line, with the guests that need a person first. */
+export function remainingText(remaining: readonly Remaining[]): string {
+  const sorted = remaining.toSorted((a, b) => Number(b.isStuck) - Number(a.isStuck) || (a.guest < b.guest ? -1 : 1));
+  const more = sorted.length > NAMED_GUESTS ? [`and ${sorted.length - NAMED_GUESTS} more`] : [];
+  return [...sorted.slice(0, NAMED_GUESTS).map(({ guest, why }) => `${guest} ${why}`), ...more].join("; ");
+}
+
+/** The Lease of a silent agent says nothing about the present. */
+function processesOn(host: string, { nodes, leases }: ClusterObjects): ReadonlyMap<string, string> {
+  const node = nodes.find(({ metadata }) => metadata.name === host);
+  const lease = leases.find(({ metadata }) => metadata.name === nodeLeaseName(host));
+  const isHeard = findCondition(node, "AgentReady")?.status === "True";
+  return (isHeard && parseRunningGuests(lease?.metadata.annotations?.[GUESTS_ANNOTATION])) || new Map();
+}
+
+function isOn(host: string, { status }: Guest, resource: AnyResource | undefined): boolean {
+  const { state, targetNodeName } = resource?.status ?? {};
+  if (targetNodeName === host) return true;
+  if (status?.nodeName !== host) return false;
+  return !AT_REST.has(state) || ["Running", "Starting", "Stopping"].includes(status.state ?? "");
+}
+
+function causeOf(
+  host: string,
+  { metadata: { name, namespace }, status }: Guest,
+  resource: AnyResource | undefined,
+  { cluster, nodes }: ClusterObjects,
+  world: World,
+): Omit<Remaining, "guest"> {
+  const leaves = (why: string) => ({ why, isStuck: false });
+  const stuck = (why: string) => ({ why, isStuck: true });
+  const see = `see kubectl quorate why ${name} -n ${namespace}`;
+  const { state, targetNodeName: target } = resource?.status ?? {};
+  if (target !== undefined) return leaves(target === host ? "is still arriving" : `moves to ${target}`);
+  if (resource === undefined || status?.nodeName !== host) return leaves("still has a process here");
+  if (state === "RequestStop" || state === "Stopping") return leaves("stops");
+  const node = nodes.find(({ metadata }) => metadata.name === host);
+  if (findCondition(node, "AgentReady")?.status === "False")
+    return stuck(`cannot move while the agent of ${host} is away (${see})`);
+  if (withoutHa(resource) === "Unset") return stuck("has neither HA nor spec.runStrategy (migrate it, or stop it)");
+  if (state === "Ignored" || state === "Error") return stuck(`is in the HA state ${state} (${see})`);
+  if (cluster.spec.ha.disarm !== undefined) return stuck("stays while HA is disarmed (kubectl quorate arm)");
+  if (status.lock !== undefined) return leaves(`waits for its lock ${status.lock}`);
+  const record = world.guests.get(name);
+  if (record !== undefined && place(name, record, "stay", world).node === undefined)
+    return stuck(`has no other node that can take it (${see})`);
+  return leaves(
+    resource.status?.result?.outcome === "Failed" ? `waits for another try (${see})` : "waits for its turn",
+  );
+}
