@@ -1,0 +1,81 @@
+/** What a rolling reboot waits for. Each function says what is still missing, or returns undefined. Pure. */
+import { remainingOn, remainingText } from "../../controllers/drain/index.ts";
+import {
+  type ClusterNode,
+  findCondition,
+  type HAState,
+  type ReplicationJob,
+  resourcesOf,
+  wantsMaintenance,
+  whyQuorumNeeds,
+} from "../../crds/index.ts";
+import type { ClusterView } from "../cluster-view.ts";
+import { notFound } from "../failures.ts";
+
+/** @throws QuorateError ClusterNodeNotFound */
+export function nodeIn({ nodes, namespace }: ClusterView, name: string): ClusterNode {
+  const node = nodes.find(({ metadata }) => metadata.name === name);
+  if (node === undefined) throw notFound("ClusterNode", "clusternodes", name, namespace);
+  return node;
+}
+
+function remaining(view: ClusterView, name: string) {
+  return remainingOn(name, { ...view, leases: view.leases ?? [] }, view.nowMs);
+}
+
+function whyFalse(node: ClusterNode, ...types: readonly string[]): string | undefined {
+  const type = types.find((one) => findCondition(node, one)?.status !== "True");
+  return (
+    type && `${type} of ${node.metadata.name} is not True: ${findCondition(node, type)?.message ?? "not reported"}`
+  );
+}
+
+export function quorumRisk(view: ClusterView, name: string): string | undefined {
+  return whyQuorumNeeds(nodeIn(view, name), view.nodes, view.cluster.status?.quorum);
+}
+
+/** What waiting would not change. */
+export function obstacle(view: ClusterView, name: string): string | undefined {
+  const stuck = remaining(view, name).filter(({ isStuck }) => isStuck);
+  const guests = stuck.length > 0 ? remainingText(stuck) : undefined;
+  return whyFalse(nodeIn(view, name), "AgentReady", "Member") ?? quorumRisk(view, name) ?? guests;
+}
+
+export function untilEmpty(view: ClusterView, name: string): string | undefined {
+  const guests = remaining(view, name);
+  if (guests.length > 0) return remainingText(guests);
+  return nodeIn(view, name).status?.state === "Maintenance" ? undefined : "the maintenance has not begun";
+}
+
+/** @param before the cluster before the reboot. The host need not be healthier than it was. */
+export function untilBack(view: ClusterView, name: string, before: ClusterView): string | undefined {
+  const [node, old] = [nodeIn(view, name), nodeIn(before, name)];
+  if (node.status?.agent?.bootId === old.status?.agent?.bootId) return "it has not booted again";
+  const good = ["LinksHealthy", "StoragesAvailable", "Ready"].filter((type) => whyFalse(old, type) === undefined);
+  const [votes = 0, votesBefore = 0] = [view, before].map(({ cluster }) => cluster.status?.quorum?.totalVotes);
+  // The conditions of the controllers may still be those of the boot before. This is the new agent's own report.
+  if (node.status?.corosync?.quorate !== true) return "its corosync has no quorum";
+  const lacksVotes = votes < votesBefore ? `the cluster has ${votes} of its ${votesBefore} votes` : undefined;
+  return whyFalse(node, "AgentReady", "Member", ...good) ?? lacksVotes;
+}
+
+/** The jobs that keep a copy on the host. */
+export function jobsTo({ jobs }: ClusterView, name: string): ReplicationJob[] {
+  return jobs.filter(
+    ({ metadata, spec, status }) =>
+      status?.targetNodeName === name &&
+      status.sourceNodeName !== name &&
+      !spec.suspend &&
+      metadata.deletionTimestamp === undefined,
+  );
+}
+
+const MOVING = new Set<HAState | undefined>(["Migrate", "Relocate", "RequestStartBalance", "RequestStart", "Starting"]);
+
+/** After the maintenance: the host takes guests again, and those that return have arrived. */
+export function untilSettled(view: ClusterView, name: string): string | undefined {
+  const node = nodeIn(view, name);
+  if (!wantsMaintenance(node) && node.status?.state !== "Online") return "the maintenance has not ended";
+  const moving = resourcesOf(view).filter(({ status }) => MOVING.has(status?.state));
+  return moving.length === 0 ? undefined : `${moving.map(({ metadata }) => metadata.name).join(", ")} on the way`;
+}

@@ -1,0 +1,149 @@
+/** Reboots one host: maintenance, reboot, health, copies, end of the maintenance. */
+import { CLUSTER_NODES, REBOOT_ANNOTATION } from "../../crds/index.ts";
+import { type KubeApi, UnreachableError } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { duration } from "../age.ts";
+import { type ClusterView, leaseOfNode, readCluster } from "../cluster-view.ts";
+import { runJob } from "../replication-runs.ts";
+import { setMaintenance } from "../settings.ts";
+import { jobsTo, nodeIn, obstacle, quorumRisk, untilBack, untilEmpty, untilSettled } from "./checks.ts";
+
+export interface Rebooting {
+  readonly client: Pick<KubeApi, "get" | "list" | "mergePatch">;
+  readonly namespace: string;
+  readonly clock: Clock;
+  /** For each step. */
+  readonly timeoutMs: number;
+  readonly say: (line: string) => void;
+  /** Ends the wait, as a timeout does. */
+  readonly signal?: AbortSignal;
+}
+
+const LOOK_EVERY_MS = 2_000;
+/** An agent drops a request that is a minute old. */
+const GOES_DOWN_MS = 180_000;
+/** A run that was asked for may have failed, as while the host's transfer server was starting. */
+const RUN_AGAIN_MS = 15_000;
+
+/** Checks all hosts before it touches one, and stops at the first that fails. @throws QuorateError RebootRefused, RebootFailed */
+export async function rebootHosts(names: readonly string[], rebooting: Rebooting): Promise<void> {
+  const view = await readCluster(rebooting.client, rebooting.namespace, rebooting.clock.wallMs());
+  for (const name of names) refuseFor(name, obstacle(view, name));
+  for (const [index, name] of names.entries()) {
+    try {
+      await rebootHost(name, rebooting);
+    } catch (error) {
+      const rest = names.slice(index + 1);
+      if (rest.length > 0) rebooting.say(`not rebooted: ${rest.join(", ")}`);
+      throw error;
+    }
+  }
+}
+
+function refuseFor(name: string, why: string | undefined): void {
+  if (why !== undefined) throw new QuorateError("RebootRefused", `${name} is not rebooted: ${why}`);
+}
+
+async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
+  const { client, namespace, clock, say } = rebooting;
+  const beganMs = clock.elapsedMs();
+  const first = await waitFor(name, "the cluster", (view) => obstacle(view, name), rebooting);
+  // No agent takes this for a request. It fails for a user who may set maintenance, but may not reboot.
+  await annotate(name, "pending", rebooting);
+  const wasActive = nodeIn(first, name).spec.availability === "Active";
+  try {
+    await setMaintenance(client, namespace, name, true);
+    say(`${name}: maintenance begins`);
+    const isFree = (view: ClusterView) => untilEmpty(view, name) ?? quorumRisk(view, name);
+    await restart(name, await waitFor(name, "its guests to leave", isFree, rebooting), rebooting);
+    await refreshCopies(name, rebooting);
+  } catch (error) {
+    if (wasActive)
+      say(`${name}: stays in maintenance; end it with: kubectl quorate maintenance ${name} off -n ${namespace}`);
+    throw error;
+  } finally {
+    await annotate(name, null, rebooting).catch(() =>
+      say(`${name}: remove its annotation ${REBOOT_ANNOTATION} by hand`),
+    );
+  }
+  if (wasActive) {
+    await setMaintenance(client, namespace, name, false);
+    await waitFor(name, "its guests to return", (view) => untilSettled(view, name), rebooting);
+  }
+  say(
+    `${name}: rebooted in ${duration(clock.elapsedMs() - beganMs)}${wasActive ? "" : "; it stays in maintenance, as it was"}`,
+  );
+}
+
+async function restart(name: string, before: ClusterView, rebooting: Rebooting): Promise<void> {
+  const { namespace, timeoutMs, say } = rebooting;
+  const bootId = nodeIn(before, name).status?.agent?.bootId;
+  // The time of the host's own clock, by which its agent tells whether the request is fresh.
+  const hostTime = leaseOfNode(before, name)?.spec?.renewTime ?? new Date(before.nowMs).toISOString();
+  await annotate(name, `${bootId}/${hostTime}`, rebooting);
+  say(`${name}: reboots`);
+  const untilDown = (view: ClusterView) => {
+    const { agent, conditions = [] } = nodeIn(view, name).status ?? {};
+    const isUp =
+      agent?.bootId === bootId && conditions.some(({ type, status }) => type === "AgentReady" && status === "True");
+    return isUp
+      ? `its agent still runs. If it refuses, kubectl events --for clusternode/${name} -n ${namespace} says why`
+      : undefined;
+  };
+  const quietly = { ...rebooting, say: () => {}, timeoutMs: Math.min(timeoutMs, GOES_DOWN_MS) };
+  await waitFor(name, "it to go down", untilDown, quietly);
+  await waitFor(name, "it to come back", (view) => untilBack(view, name, before), rebooting);
+}
+
+/** Until its copies are current, a failover to the host would lose what was written while it was down. */
+async function refreshCopies(name: string, rebooting: Rebooting): Promise<void> {
+  const { client, namespace, clock } = rebooting;
+  const asked = new Map<string, { runNow: string | undefined; atMs: number }>();
+  const untilCurrent = async (view: ClusterView) => {
+    const late: string[] = [];
+    for (const { metadata, status } of jobsTo(view, name)) {
+      const run = asked.get(metadata.name);
+      const hasEnded = run !== undefined && status?.observedRunNow === run.runNow && status?.state !== "Running";
+      const outcome = status?.lastRun?.completionTime && status.lastRun.outcome;
+      if (hasEnded && outcome === "Succeeded") continue;
+      late.push(metadata.name);
+      if (run !== undefined && !(hasEnded && outcome && clock.elapsedMs() - run.atMs >= RUN_AGAIN_MS)) continue;
+      const { runNow } = (await runJob(client, namespace, metadata.name, clock)).spec;
+      asked.set(metadata.name, { runNow, atMs: clock.elapsedMs() });
+    }
+    return late.length === 0 ? undefined : `the replication jobs ${late.join(", ")} have not succeeded yet`;
+  };
+  await waitFor(name, "its copies", untilCurrent, rebooting);
+}
+
+async function annotate(name: string, value: string | null, { client, namespace }: Rebooting): Promise<void> {
+  const change = { metadata: { annotations: { [REBOOT_ANNOTATION]: value } } };
+  await client.mergePatch(CLUSTER_NODES, { namespace, name }, change, { fieldManager: "kubectl-quorate" });
+}
+
+/** The API server may run on the host that reboots, so its silence is only another thing to wait for. */
+async function waitFor(
+  name: string,
+  what: string,
+  missing: (view: ClusterView) => string | undefined | Promise<string | undefined>,
+  { client, namespace, clock, timeoutMs, say, signal }: Rebooting,
+): Promise<ClusterView> {
+  const deadlineMs = clock.elapsedMs() + timeoutMs;
+  for (let told = ""; ; await clock.sleep(LOOK_EVERY_MS)) {
+    signal?.throwIfAborted();
+    let why: string | undefined;
+    try {
+      const view = await readCluster(client, namespace, clock.wallMs());
+      why = await missing(view);
+      if (why === undefined) return view;
+    } catch (error) {
+      if (!(error instanceof UnreachableError)) throw error;
+      why = "the API server does not answer";
+    }
+    if (clock.elapsedMs() >= deadlineMs)
+      throw new QuorateError("RebootFailed", `${name}: waited ${duration(timeoutMs)} for ${what}: ${why}`);
+    if (why !== told) say(`${name}: waits for ${what}: ${why}`);
+    told = why;
+  }
+}
