@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Migration } from "../crds/index.ts";
-import { createMigration, watchMigration } from "./migrate.ts";
+import { cancelMigrations, createMigration, watchMigration } from "./migrate.ts";
 import { collected, moments, stepping } from "./testing/steps.ts";
 
 describe("watching a migration", () => {
@@ -30,6 +30,50 @@ describe("watching a migration", () => {
       "~web1-1: Running: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
       "web1 is on n2 after 4s; it stood still for 2s",
     ]);
+  });
+
+  it("keeps a line for each phase of a live migration, and ends with the downtime", async () => {
+    const progress = { bytes: 512, total: 1024, bytesPerSecond: 512, etaSeconds: 1 };
+    const phases = ["Disks", "Disks", "Memory"].map((phase) => migration("Running", {}, { phase, progress }));
+    const done = migration("Succeeded", { status: "True" }, { downtimeMilliseconds: 41 });
+    const { lines, printer } = collected();
+    await watchMigration(moments(...phases, done), migration(), printer, stepping());
+    assert.deepEqual(lines, [
+      "web1-1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
+      "~web1-1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
+      "web1-1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
+      "web1 is on n2 after 3s; it stood still for 41 ms",
+    ]);
+  });
+
+  it("says once why the guest is restarted", async () => {
+    const live = { type: "Live", status: "False", message: "n2 lacks the CPU feature avx2" };
+    const at = (state: string, status: string) =>
+      migration(state, {}, { conditions: [{ type: "Succeeded", status }, live] });
+    const { lines, printer } = collected();
+    await watchMigration(moments(at("Running", "Unknown"), at("Succeeded", "True")), migration(), printer, stepping());
+    assert.deepEqual(lines, [
+      "web1-1: not live: n2 lacks the CPU feature avx2",
+      "web1-1: Running",
+      "web1 is on n2 after 1s",
+    ]);
+  });
+
+  it("is cancelled only before the handover", async () => {
+    const deleted: string[] = [];
+    const cancel = (...items: Migration[]) => {
+      const api = {
+        ...moments({}),
+        list: async () => ({ items }),
+        delete: async (_: unknown, key: { name: string }) => deleted.push(key.name),
+      };
+      return cancelMigrations(api as never, "lab", "web1");
+    };
+    assert.match(await cancel(migration("Succeeded")), /no Migration waits or runs/);
+    await assert.rejects(cancel(migration("Running", {}, { phase: "HandedOver" })), { reason: "TooLateToCancel" });
+    assert.deepEqual(deleted, []);
+    assert.match(await cancel(migration("Running", {}, { phase: "Memory" })), /web1-1 cancelled/);
+    assert.deepEqual(deleted, ["web1-1"]);
   });
 
   it("fails with the reason that the controllers give", async () => {
