@@ -9,7 +9,7 @@ import { haEvent } from "./events.ts";
 import { keepApart, onlineClasses, spreadOut } from "./placement.ts";
 import { takeMove } from "./requests.ts";
 import { topsis } from "./topsis.ts";
-import type { AutoRebalance, DecidedState } from "./types.ts";
+import type { AutoRebalance, DecidedState, GuestRecord } from "./types.ts";
 import { criteria, type Load, relative, WEIGHTS } from "./usage.ts";
 import type { World } from "./world.ts";
 
@@ -18,6 +18,7 @@ interface Move {
   readonly guest: string;
   readonly source: string;
   readonly target: string;
+  readonly isLive: boolean;
   readonly imbalance: number;
   /** The criteria after this move. Used only for the ranking by TOPSIS. */
   readonly criteria: readonly number[];
@@ -25,23 +26,33 @@ interface Move {
 
 const MOVING = new Set<DecidedState>(["Migrate", "Relocate", "RequestStartBalance", "Fence", "Recovery"]);
 
+/** After a guest has started or arrived, the agents have measured and reported the new loads within this time. */
+const MEASURED_AFTER = 30_000;
+/** Measured loads come and go. Without this rest, a guest would follow them back and forth. */
+const REST_AFTER_BALANCE = 30 * 60_000;
+
 /** Computed once for each world. */
 export function rebalance(world: World): readonly AnyChange[] {
   const { autoRebalance, scheduler } = world.view.policy;
   if (!autoRebalance || scheduler === "basic" || world.cluster.disarm !== undefined) return [];
-  const before = isAnyMoving(world) ? 0 : imbalance(relativeLoads(world));
+  const before = isAnyMoving(world) || awaitsLoads(world) ? 0 : imbalance(relativeLoads(world));
   if (before <= autoRebalance.threshold) return [{ cluster: { imbalancedRounds: 0 } }];
   const imbalancedRounds = world.cluster.imbalancedRounds + 1;
   const stays = [{ cluster: { imbalancedRounds } }];
   if (imbalancedRounds < autoRebalance.holdRounds) return stays;
-  const best = bestMove(allowedMoves(autoRebalance.method, world), autoRebalance.method);
-  if (!best || !(before - best.imbalance >= autoRebalance.margin * before)) return stays;
+  const moves = allowedMoves(autoRebalance.method, world);
+  // A guest is restarted only if no live move helps enough.
+  const best = (world.policy.balanceSettles ? [moves.filter(({ isLive }) => isLive), moves] : [moves])
+    .map((some) => bestMove(some, autoRebalance.method))
+    .find((move) => move !== undefined && before - move.imbalance >= autoRebalance.margin * before);
+  if (best === undefined) return stays;
   const { guest, target } = best;
   const mode = named(world.view.guests, guest)?.canMoveLive === false ? "restart" : "live";
   const gain = [cents(before), cents(best.imbalance)] as const;
   const chosen = haEvent("guest.move.balance", guest, { mode, target, imbalance: gain });
   return [
     { cluster: { imbalancedRounds: 0 }, events: [chosen] },
+    { guest, record: { balancedAt: world.now } },
     ...takeMove({ op: "move", guest, target, mode }, world),
   ];
 }
@@ -51,6 +62,24 @@ function isAnyMoving({ guests }: World): boolean {
     const record = guests.get(id);
     return record !== undefined && !record.withoutHa && (MOVING.has(record.state) || record.queued?.op === "move");
   });
+}
+
+function followsMeasuredLoads({ policy, view }: World): boolean {
+  return policy.balanceSettles && view.policy.scheduler === "dynamic";
+}
+
+/** Until then the reports show the loads before the last move, and would lead to one move too many. */
+function awaitsLoads(world: World): boolean {
+  const isNew = (record: GuestRecord | undefined) =>
+    record?.state === "Started" && world.now - record.since < MEASURED_AFTER;
+  return followsMeasuredLoads(world) && world.guests.ids.some((id) => isNew(world.guests.get(id)));
+}
+
+/** It did not start where it was sent, its last move failed, or the balance has just moved it. */
+function rests({ balanceBackoff, moveBackoff, balancedAt = -Infinity }: GuestRecord, world: World): boolean {
+  const pauses = world.policy.balanceSettles ? [balanceBackoff, moveBackoff] : [balanceBackoff];
+  if (pauses.some((pause) => pause !== undefined && world.now < pause.notBefore)) return true;
+  return followsMeasuredLoads(world) && world.now - balancedAt < REST_AFTER_BALANCE;
 }
 
 function relativeLoads({ loads }: World): Load[] {
@@ -87,6 +116,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
     const sourceNode = nodes[from];
     const before = loads[from];
     if (source === undefined || unit === undefined || !sourceNode || !before) continue;
+    const isLive = unit.every((member) => named(world.view.guests, member)?.canMoveLive === true);
     const left = unitSize(unit, source, world);
     loads[from] = relative(
       { cpu: sourceNode.cpu - left.cpu, memory: sourceNode.memory - left.memory },
@@ -106,6 +136,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
         guest: id,
         source,
         target,
+        isLive,
         imbalance: imbalance(loads),
         criteria: method === "topsis" ? criteria(loads) : [],
       });
@@ -124,8 +155,8 @@ function unitOf(id: string, world: World): readonly string[] | undefined {
   const node = world.guests.get(id)?.node;
   const whole = unit.every((member) => {
     const record = world.guests.get(member);
-    if (record?.balanceBackoff !== undefined && world.now < record.balanceBackoff.notBefore) return false;
-    return record?.state === "Started" && record.node === node && named(world.view.guests, member)?.running !== false;
+    if (record === undefined || rests(record, world)) return false;
+    return record.state === "Started" && record.node === node && named(world.view.guests, member)?.running !== false;
   });
   return whole && unit[0] === id ? unit : undefined;
 }
