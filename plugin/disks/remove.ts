@@ -20,7 +20,6 @@ import {
 import {
   ConflictError,
   execute,
-  ForbiddenError,
   type KubeApi,
   type KubeObject,
   NotFoundError,
@@ -32,7 +31,7 @@ import {
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../cluster-view.ts";
-import { GUEST_LABEL } from "../create/index.ts";
+import { cloudInitSecretName, GUEST_LABEL } from "../create/index.ts";
 import { usageError } from "../failures.ts";
 import { listDisks } from "./list.ts";
 
@@ -81,9 +80,7 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
     ...jobs.filter(({ spec }) => spec.guestName === name).map((job) => remove(REPLICATION_JOBS, job)),
   ]);
   say(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
-  await removeCompanions(name, others, removal);
-  await deleteOwn(GUEST_SNAPSHOTS, name, removal);
-  await deleteOwn(FAILOVER_TESTS, name, removal);
+  await removeBelongings(name, others, removal);
   for (const folder of shared) say(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
   // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
@@ -92,10 +89,10 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   await destroy(vmid, uidsOn, removal);
 }
 
-/** The ReplicationPolicy and the Secret that `create guest` has made, unless another guest uses them. */
-async function removeCompanions(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
-  const { client, namespace, say } = removal;
-  const secretName = `${name}-cloud-init`;
+/** Its snapshots and drills. Also the ReplicationPolicy and the Secret that `create guest` has made, unless another guest uses them. */
+async function removeBelongings(name: string, others: readonly Guest[], removal: Removal): Promise<void> {
+  const { client, namespace } = removal;
+  const secretName = cloudInitSecretName(name);
   const isShared = others.some(({ metadata, spec }) => {
     const { password, userData, networkData } = spec.machine?.cloudInit ?? {};
     return (
@@ -103,21 +100,40 @@ async function removeCompanions(name: string, others: readonly Guest[], removal:
       [password, userData, networkData].some((from) => from?.secretName === secretName)
     );
   });
-  if (isShared) return;
   const companions: [ResourceType, string][] = [
     [REPLICATION_POLICIES, name],
     [SECRETS, secretName],
   ];
-  for (const [type, named] of companions) {
-    try {
+  for (const [type, named] of isShared ? [] : companions)
+    await deleteFound(name, `${type.kind} "${named}"`, removal, async () => {
       const found = await client.get(type, { namespace, name: named });
-      if (found?.metadata.labels?.[GUEST_LABEL] !== name) continue;
-      await deleteAll(client, [remove(type, found)]);
-      say(`${name}: its ${type.kind} is deleted`);
-    } catch (error) {
-      if (!(error instanceof ForbiddenError)) throw error;
-      say(`${name}: you may not delete its ${type.kind} "${named}"; if there is one, it stays`);
-    }
+      return found?.metadata.labels?.[GUEST_LABEL] === name ? [remove(type, found)] : [];
+    });
+  const owned: ResourceType<KubeObject & { readonly spec: { readonly guestName: string } }>[] = [
+    GUEST_SNAPSHOTS,
+    FAILOVER_TESTS,
+  ];
+  for (const type of owned)
+    await deleteFound(name, `${type.kind}s`, removal, async () => {
+      const { items } = await client.list(type, { namespace });
+      return items.filter(({ spec }) => spec.guestName === name).map((object) => remove(type, object));
+    });
+}
+
+/** The Guest is gone by now, so a failure is only told: its disks must still be removed. A cluster of an older release lacks some kinds. */
+async function deleteFound(
+  name: string,
+  what: string,
+  { client, say }: Removal,
+  find: () => Promise<readonly Write[]>,
+): Promise<void> {
+  try {
+    const writes = await find();
+    await deleteAll(client, writes);
+    if (writes.length > 0) say(`${name}: deleted its ${what}`);
+  } catch (error) {
+    if (!(error instanceof NotFoundError))
+      say(`${name}: could not delete its ${what}, if any: ${classify(error).message}`);
   }
 }
 
@@ -135,24 +151,6 @@ export async function removeUnowned(vmid: number, removal: Removal): Promise<voi
   requireConfirmed(String(vmid), disks, removal);
   const uidsOn = (node: string) => disks.filter((disk) => disk.uid || disk.nodeName === node).map(({ uid }) => uid);
   await destroy(vmid, uidsOn, removal);
-}
-
-/** The cluster may be of a release without the kind, and the user's role may be. */
-async function deleteOwn(
-  type: ResourceType<KubeObject & { readonly spec: { readonly guestName: string } }>,
-  name: string,
-  { client, namespace, say }: Removal,
-): Promise<void> {
-  try {
-    const own = (await client.list(type, { namespace })).items.filter(({ spec }) => spec.guestName === name);
-    await deleteAll(
-      client,
-      own.map((object) => remove(type, object)),
-    );
-    if (own.length > 0) say(`${name}: its ${type.kind}s are deleted`);
-  } catch (error) {
-    if (!(error instanceof NotFoundError)) say(`${name}: its ${type.kind}s stay: ${classify(error).message}`);
-  }
 }
 
 function requireUnused(vmid: number | undefined, guests: readonly Guest[]): void {
