@@ -5,7 +5,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { nextRun } from "./calendar.ts";
 import { parseSchedule } from "./calendar-grammar.ts";
 
-const USAGE = `usage: quorate schedule [--tz ZONE] [--after EPOCH] [-n COUNT] SCHEDULE
+const USAGE = `usage: quorate schedule [--tz ZONE] [--after EPOCH] [-n COUNT] [--dates] SCHEDULE
 
 Prints the next run times of SCHEDULE as seconds since the epoch, one a line; "never" where there is none.
 A schedule that is refused: a message, and exit status 2.
@@ -13,6 +13,7 @@ A schedule that is refused: a message, and exit status 2.
   --tz ZONE      time zone, an IANA name [UTC]
   --after EPOCH  seconds since the epoch: only runs after it [now]
   -n COUNT       how many run times [1]
+  --dates        the weekday, date and time in ZONE after each number [on a terminal]
 
 SCHEDULE is [day(s)] [[year-]month-day] [[hours:]minutes]: "*/15", "mon..fri 8..17:0/30", "sat 2:00", "hourly".
 `;
@@ -42,11 +43,20 @@ function run(args: string[]): string {
   const lines: string[] = [];
   while (lines.length < count) {
     const next = nextRun(schedule, after, values.tz);
-    lines.push(String(next ?? "never"));
+    lines.push(values.dates && next !== undefined ? `${next}  ${dateOf(next, values.tz)}` : String(next ?? "never"));
     if (next === undefined) break;
     after = next;
   }
   return `${lines.join("\n")}\n`;
+}
+
+/** Such as `Mon 2026-12-28 22:30:00 GMT+1`. */
+function dateOf(seconds: number, timeZone: string): string {
+  const date = new Date(seconds * 1000);
+  const weekday = date.toLocaleDateString("en", { timeZone, weekday: "short" });
+  const zone = date.toLocaleTimeString("en", { timeZone, timeZoneName: "short" }).split(" ").at(-1);
+  // Swedish writes dates as ISO 8601 does.
+  return `${weekday} ${date.toLocaleString("sv", { timeZone })} ${zone}`;
 }
 
 function readArguments(args: string[]) {
@@ -58,6 +68,7 @@ function readArguments(args: string[]) {
         tz: { type: "string", default: "UTC" },
         after: { type: "string", default: String(Math.floor(systemClock.wallMs() / 1000)) },
         count: { type: "string", short: "n", default: "1" },
+        dates: { type: "boolean", default: process.stdout.isTTY === true },
         help: { type: "boolean", short: "h", default: false },
       },
     });
