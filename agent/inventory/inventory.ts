@@ -8,6 +8,7 @@ import {
   type DiskRemoval,
   type DiskReport,
   dataByNode,
+  type Finding,
   findCondition,
   type Guest,
   type NodeData,
@@ -56,6 +57,7 @@ export class Inventory {
   readonly #turns = new Turns();
   /** Vmids with changes that are not reported yet. */
   readonly #advanced = new Set<number>();
+  readonly #fulfilled = new WeakSet<DiskRemoval>();
   #isUrgent = true;
   #reportedAt = -Infinity;
   #removeAt = -Infinity;
@@ -107,7 +109,7 @@ export class Inventory {
     // A command on a failed pool could hold up the reports.
     const reachable = this.#disks.filter(({ storageName }) => this.#sights.get(storageName)?.isWell);
     this.#removeAt = now + REMOVE_AGAIN_MS;
-    await removeDisks(wishes, reachable, this.#options);
+    await removeDisks(wishes, reachable, this.#fulfilled, this.#options);
   }
 
   /** Reports all changes so far. If the API server is away, `look` does that later. */
@@ -276,18 +278,7 @@ function statusOf(
   wall: string,
 ): DiskInventoryStatus {
   const count = (role: DiskReport["role"]) => disks.filter((disk) => disk.role === role).length;
-  const failed = storages.find(({ state }) => state !== "Available");
-  const cut = {
-    status: "False",
-    reason: "TooManyDisks",
-    message: `the node has ${disks.length} disks, copies and branches, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`,
-  } as const;
   const isCut = disks.length > MOST_DISKS;
-  const ready = failed
-    ? ({ status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` } as const)
-    : isCut
-      ? cut
-      : ({ status: "True", reason: "Reported", message: "all storages were read" } as const);
   const { generation = 1 } = before?.metadata ?? {};
   return {
     summary: `disks: ${count("Own")}, copies: ${count("Copy")}, branches: ${count("Branch")}`,
@@ -296,6 +287,16 @@ function statusOf(
     disks: isCut
       ? disks.toSorted((a, b) => Number(a.role === "Branch") - Number(b.role === "Branch")).slice(0, MOST_DISKS)
       : disks,
-    conditions: [conditionOf({ type: "Ready", ...ready }, before?.status?.conditions, generation, wall)],
+    conditions: [conditionOf(readyOf(storages, disks.length), before?.status?.conditions, generation, wall)],
   };
+}
+
+function readyOf(storages: readonly StorageReport[], disks: number): Finding {
+  const type = "Ready";
+  const failed = storages.find(({ state }) => state !== "Available");
+  if (failed !== undefined)
+    return { type, status: "False", reason: "StorageFailed", message: `storage "${failed.name}" is ${failed.state}` };
+  if (disks <= MOST_DISKS) return { type, status: "True", reason: "Reported", message: "all storages were read" };
+  const message = `the node has ${disks} disks, copies and branches, and only ${MOST_DISKS} are listed; HA uses no others. Remove recovery points or guests`;
+  return { type, status: "False", reason: "TooManyDisks", message };
 }

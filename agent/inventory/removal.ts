@@ -14,17 +14,21 @@ interface RemovalParts {
   readonly forget: (removal: DiskRemoval) => Promise<void>;
 }
 
-/** Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid. */
+/**
+ * Nothing is removed of a vmid that a Guest has or a process uses, and only what records the named uid.
+ * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their object is read anew.
+ */
 export async function removeDisks(
   wishes: readonly DiskRemoval[],
   disks: readonly DiskReport[],
+  fulfilled: WeakSet<DiskRemoval>,
   parts: RemovalParts,
 ): Promise<void> {
   const { caches, storages, log, isInUse, forget } = parts;
   for (const wish of wishes) {
     const { vmid, uid } = wish;
     const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
-    if (!caches.readable) continue;
+    if (!caches.readable || (doomed.length === 0 && fulfilled.has(wish))) continue;
     if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
       continue;
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
@@ -37,6 +41,7 @@ export async function removeDisks(
         if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
     }
     await forget(wish);
+    fulfilled.add(wish);
     if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
   }
 }
