@@ -7,6 +7,7 @@ import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { loop } from "./loop.ts";
 import { type NodeParts, nodeParts, type PartsOptions } from "./node-parts.ts";
 import type { NodeAgentOptions } from "./options.ts";
+import { Reboots } from "./shutdown/index.ts";
 
 export type { NodeAgentOptions } from "./options.ts";
 
@@ -100,6 +101,7 @@ export class NodeAgent {
     const { caches, corosync, drivers, fencing, keeper, load, membership, prechecks } = this.#parts;
     const { guests, health, media, machines, owner, qdevice, recoveryPoints, replication, report, shutdown, sleep } =
       this.#parts;
+    const reboots = new Reboots({ ...this.#options, ...this.#parts }, bootId);
     const every = (ms: number, what: string, work: () => Promise<unknown>) =>
       loop(what, ms, work, { clock: this.#options.clock, log: this.#log, signal });
     return [
@@ -110,7 +112,11 @@ export class NodeAgent {
         await shutdown.look(this.#lrm?.ended === true);
         if (shutdown.withdrawn) withdrawn.abort();
       }),
-      every(TICK_MS, "shutdown-unit", () => shutdown.keepUnit(keeper.program)),
+      every(TICK_MS, "shutdown-unit", async () => {
+        await shutdown.keepUnit(keeper.program);
+        // Before the LRM begins, it is not known which guests run here.
+        if (this.#lrm !== undefined && !shutdown.requested) await reboots.look();
+      }),
       every(TICK_MS, "membership", async () => shutdown.requested || membership.follow()),
       every(TICK_MS, "qdevice", async () => shutdown.requested || qdevice.follow()),
       every(PRECHECKS_MS, "prechecks", () => prechecks.look()),

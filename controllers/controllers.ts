@@ -4,6 +4,7 @@ import type { Logger } from "../lib/log.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
+import { runDrain } from "./drain/index.ts";
 import { drillsController, showDrills } from "./drills/index.ts";
 import { guestsController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
@@ -25,6 +26,8 @@ export interface ControllersOptions {
   readonly identity: string;
   /** Where Quorate is installed: keys are kept there. */
   readonly releaseNamespace: string;
+  /** Of the pods that make `kubectl drain` wait for guests [none: cordons and drains are ignored]. */
+  readonly drainImage?: string | undefined;
   /** How often agents renew their Leases. Only measurements change it, when one machine plays very many agents [2000]. */
   readonly leaseRenewalMilliseconds?: number;
   /** [the system's] */
@@ -47,6 +50,7 @@ export type ControllerName =
   | "storages"
   | "resilience"
   | "console"
+  | "drain"
   | "snapshots"
   | "images";
 
@@ -60,6 +64,7 @@ const ALL: readonly ControllerName[] = [
   "storages",
   "resilience",
   "console",
+  "drain",
   "snapshots",
   "images",
 ];
@@ -118,6 +123,7 @@ export class Controllers {
       ...(only.includes("snapshots")
         ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
         : []),
+      ...(only.includes("drain") ? [runDrain(parts)] : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),
       ...(only.includes("ha") ? [runController(unattendedController(), parts)] : []),
       ...(only.includes("certificates")

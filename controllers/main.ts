@@ -7,10 +7,11 @@ import { Controllers } from "./controllers.ts";
 import { controllersElection, ELECTION_NAMESPACE } from "./election.ts";
 
 const USAGE = `usage: quorate controllers [--namespace NAMESPACE] [--leader-election-namespace NAMESPACE] [--kubeconfig FILE] [--metrics-port PORT]
+                           [--drain-image IMAGE]
 
 The controllers of all clusters: membership, HA, replication, certificates. --namespace is where this program is installed. Run two; one
 leads, the other watches and takes over. They choose by a Lease in the namespace for leader election [${ELECTION_NAMESPACE}], which must be the same
-for all that run in a Kubernetes cluster.
+for all that run in a Kubernetes cluster. With --drain-image, the image of this program, cordons and drains of Kubernetes Nodes apply to guests.
 `;
 
 /**
@@ -25,6 +26,7 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
       "leader-election-namespace": { type: "string", default: ELECTION_NAMESPACE },
       kubeconfig: { type: "string" },
       "metrics-port": { type: "string", default: "8080" },
+      "drain-image": { type: "string" },
       help: { type: "boolean", short: "h", default: false },
     },
   });
@@ -38,7 +40,7 @@ export async function main(args: string[], agents: { leaseRenewalMilliseconds?: 
   const identity = process.env.POD_NAME ?? hostname();
   const parts = { client, clock, log, identity, releaseNamespace: values.namespace };
   const election = controllersElection({ ...parts, electionNamespace: values["leader-election-namespace"] });
-  const controllers = new Controllers({ ...parts, ...agents });
+  const controllers = new Controllers({ ...parts, ...agents, drainImage: values["drain-image"] });
 
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => stop.abort());

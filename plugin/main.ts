@@ -1,9 +1,9 @@
 import { Command, CommanderError } from "commander";
-import { CLUSTER_NODES, type DisarmMode, GUESTS } from "../crds/index.ts";
+import { CLUSTER_NODES, type DisarmMode } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
 import { confirmOff } from "./confirm-off.ts";
-import { addConnectionFlags, type Connection, durationOf, objectName, timeoutOption } from "./connection.ts";
+import { addConnectionFlags, type Connection, objectName, timeoutOption } from "./connection.ts";
 import { consent } from "./consent.ts";
 import { addConsoles } from "./console/command.ts";
 import { addCreating } from "./create/index.ts";
@@ -13,8 +13,8 @@ import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
 import { addHostConfig } from "./host-config-command.ts";
 import { addImages } from "./images/command.ts";
-import { createMigration, howToCancel, watchMigration } from "./migrate.ts";
-import { printerOn } from "./printer.ts";
+import { addMigrating } from "./migrate-command.ts";
+import { addReboot } from "./reboot/index.ts";
 import { addRecoveryPoints } from "./recovery-point-commands.ts";
 import { addReplication } from "./replication-commands.ts";
 import { rotateKey } from "./rotate-key.ts";
@@ -59,7 +59,9 @@ function program(): Command {
     addSimulating,
     addCreating,
     addStarting,
-    addMoving,
+    addMigrating,
+    addMaintenance,
+    addReboot,
     addGuarding,
     addFencing,
     addConfirming,
@@ -80,32 +82,7 @@ function program(): Command {
   return top;
 }
 
-function addMoving(top: Command): void {
-  const migration = top
-    .command("migrate")
-    .description("move guests to another node")
-    .usage("[options] <guest>... <node>")
-    .argument("<names...>", "names of the Guests, and last that of the ClusterNode they go to", objectNames);
-  addSelection(migration, "Guests", 1)
-    .option(
-      "--relocate",
-      "stop it, move it, start it, also where it could move while it runs (always so in this version)",
-      false,
-    )
-    .option(
-      "--accept-data-age <duration>",
-      "its node is dead: go on from the copy on the target, if that is no older than this, such as 30m",
-      durationOf,
-    )
-    .option("--watch", "stay until each has moved, one after the other; exit code 1 when one has not", false)
-    .action(
-      withConnection(async (connection, names: readonly string[], options: MigrateOptions & SelectionFlags) => {
-        const { client, namespace } = connection;
-        const guests = await selectedNames(client, GUESTS, namespace, names.slice(0, -1), options);
-        const target = names.at(-1) ?? "";
-        await forEachOf(guests, (guest) => migrate(connection, guest, target, options), tellProblem);
-      }),
-    );
+function addMaintenance(top: Command): void {
   const maintenance = top
     .command("maintenance")
     .description("move the running guests away from nodes, or end that")
@@ -127,38 +104,6 @@ function wishOf(words: readonly string[]): "on" | "off" {
   const wish = words.at(-1);
   if (wish !== "on" && wish !== "off") throw usageError('end with "on" or "off", such as: maintenance n1 on');
   return wish;
-}
-
-interface MigrateOptions {
-  readonly relocate: boolean;
-  readonly acceptDataAge?: number;
-  readonly watch: boolean;
-}
-
-async function migrate(
-  { client, namespace }: Connection,
-  guest: string,
-  target: string,
-  options: MigrateOptions,
-): Promise<void> {
-  const { relocate, acceptDataAge: acceptDataAgeMs } = options;
-  const migration = await createMigration(client, { namespace, guest, target, relocate, acceptDataAgeMs });
-  if (migration === undefined) {
-    print(`${guest} is on ${target} already\n`);
-    return;
-  }
-  print(`Migration ${migration.metadata.name} created: ${guest} goes to ${target}\n`);
-  if (!options.watch) return;
-  const interrupted = () => {
-    print(`\n${howToCancel(migration)}\n`);
-    process.exit(EXIT.interrupted);
-  };
-  process.once("SIGINT", interrupted);
-  try {
-    await watchMigration(client, migration, printerOn(process.stdout), clock);
-  } finally {
-    process.off("SIGINT", interrupted);
-  }
 }
 
 function addGuarding(top: Command): void {

@@ -2,4 +2,5 @@
 export { endHost } from "./end-host.ts";
 export { removeShutdownUnit } from "./install.ts";
 export { isPreparingForShutdown } from "./kind.ts";
+export { Reboots } from "./reboot.ts";
 export { ShutdownWatch } from "./shutdown-watch.ts";

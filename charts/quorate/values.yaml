@@ -51,6 +51,8 @@ controllers:
   podLabels: {}
   podAnnotations: {}
   podDisruptionBudget: true
+  # kubectl cordon keeps new guests off a host, and kubectl drain moves its guests away and waits for them.
+  drain: true
 
 agent:
   # false: the agents are systemd units of hosts that are no Kubernetes nodes.

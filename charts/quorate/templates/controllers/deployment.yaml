@@ -53,7 +53,7 @@ spec:
         - name: controllers
           image: {{ include "quorate.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
-          args: [controllers, --namespace, $(POD_NAMESPACE), --leader-election-namespace, {{ $.Values.leaderElection.namespace | quote }}, --metrics-port, {{ .metricsPort | quote }}]
+          args: [controllers, --namespace, $(POD_NAMESPACE), --leader-election-namespace, {{ $.Values.leaderElection.namespace | quote }}, --metrics-port, {{ .metricsPort | quote }}{{ if .drain }}, --drain-image, {{ include "quorate.image" $ | quote }}{{ end }}]
           env: {{- include "quorate.environment" $ | nindent 12 }}
           ports:
             - {name: metrics, containerPort: {{ .metricsPort }}, protocol: TCP}

@@ -47,6 +47,10 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch, patch]
+  # Which hosts are cordoned.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get, list, watch]
   # Agents' Leases are the locks of their nodes: the controllers read them all, take those of fenced nodes and delete those of removed ones.
   # That they write no other Lease, but that of their own leader, is checked at admission.
   - apiGroups: [coordination.k8s.io]
@@ -127,6 +131,10 @@ rules:
     resources: [pods]
     resourceNames: [quorate-qnetd-0]
     verbs: [get, delete]
+  # The pods that make kubectl drain wait for guests; policy quorate-drain-pods keeps the controllers from all others.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list, watch, create, patch, delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
