@@ -22,6 +22,10 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, DELETE]
         resources: [guests]
+      - apiGroups: [quorate.dev]
+        apiVersions: ["*"]
+        operations: [UPDATE]
+        resources: [clusternodes]
   matchConditions:
     - name: controllers
       expression: request.userInfo.username == 'system:serviceaccount:quorate:quorate-controllers'
@@ -52,6 +56,11 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'the controllers of Quorate may create and delete only the clones of drills, not Guest "' + variables.name + '"'
+    - expression: >-
+        variables.kind != 'clusternodes' ||
+        object.metadata.?annotations[?'quorate.dev/reboot'] == oldObject.metadata.?annotations[?'quorate.dev/reboot']
+      reason: Forbidden
+      message: the controllers of Quorate may not reboot a host
     # Deleted are keys that older versions kept in the clusters' namespaces; RBAC names them.
     - expression: >-
         variables.kind != 'secrets' || request.operation == 'DELETE' ||
