@@ -51,6 +51,21 @@ export class Seeds {
     return `${folder}/seed.raw`;
   }
 
+  /** The seed that the guest runs with. */
+  read(name: string): Promise<Buffer | undefined> {
+    return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
+  }
+
+  /** Stores the seed of a guest that arrives running. One that was made here could differ from what it has read. @returns its path */
+  async put(name: string, seed: Buffer): Promise<string> {
+    const { host } = this.#options;
+    const folder = this.#folderOf(name);
+    await host.folders.make(SEEDS, 0o755);
+    await host.folders.make(folder, 0o700);
+    await host.writeFileAtomic(`${folder}/seed.raw`, seed, { mode: 0o600, untilReset: true });
+    return `${folder}/seed.raw`;
+  }
+
   async remove(name: string): Promise<void> {
     await this.#options.host.folders.remove(this.#folderOf(name));
   }

@@ -15,6 +15,7 @@ import type {
 } from "./driver.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";
+import { QemuDriver } from "./qemu/index.ts";
 import { type DriversOptions, openDrivers } from "./registry.ts";
 import { storageOf } from "./volumes.ts";
 
@@ -87,6 +88,13 @@ export class Guests {
   /** Whether snapshots of several volumes can show the same moment while the guest runs. */
   canPause(guest: GuestProcess): boolean {
     return this.#driver(guest).quiesce !== undefined;
+  }
+
+  /** Only machines of QEMU migrate live. */
+  get live(): QemuDriver["live"] {
+    const live = this.#drivers.find((driver) => driver instanceof QemuDriver)?.live;
+    if (live === undefined) throw invalid("this host has no driver QEMU");
+    return live;
   }
 
   /** Undefined for a guest that has no console. */

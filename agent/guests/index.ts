@@ -2,6 +2,7 @@
 export type { ConsoleAccess } from "./console-access.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
 export type {
+  Disk,
   GuestDefinition,
   GuestDriver,
   GuestProcess,
@@ -18,8 +19,9 @@ export { GuestHold } from "./hold.ts";
 export { HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad } from "./node-load.ts";
+export type { Carried, MigrationSource, MigrationTarget, Relay, RunningMachine } from "./qemu/index.ts";
 export { asUser, HostConfinement, MachineSupport, machineProcess } from "./qemu/index.ts";
 export { StartBar, serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";
-export { activateVolumes } from "./volumes.ts";
+export { activateVolumes, diskAt } from "./volumes.ts";

@@ -1,6 +1,6 @@
 import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
-import type { StorageDriver, VolumeRef } from "../storage/index.ts";
+import type { ActiveVolume, StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
 
 type FindStorage = (name: string) => StorageDriver | undefined;
@@ -20,13 +20,17 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
   const disks: Disk[] = [];
   for (const ref of guest.volumes) {
     const storage = storageOf(guest, ref, find);
-    const { path, direct } = await storage.activate(ref, guest.uid);
+    const active = await storage.activate(ref, guest.uid);
     // A volume that cannot grow must not keep its guest from starting; the driver reports it.
     if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
-    const device = path.startsWith("/dev/") ? await deviceNumber(host, path) : undefined;
-    disks.push({ volume: ref.volume, path, direct, ...(device === undefined ? {} : { device }) });
+    disks.push(await diskAt(host, ref.volume, active));
   }
   return disks;
+}
+
+export async function diskAt(host: Host, volume: string, { path, direct }: ActiveVolume): Promise<Disk> {
+  const device = path.startsWith("/dev/") ? await deviceNumber(host, path) : undefined;
+  return { volume, path, direct, ...(device === undefined ? {} : { device }) };
 }
 
 /** The device that a path leads to at the moment. Undefined if it is no device. */

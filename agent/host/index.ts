@@ -33,5 +33,5 @@ export {
   unitBlocks,
   unitState,
 } from "./systemd.ts";
-export { connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
+export { acceptNoFollow, connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
 export { writeDifferences } from "./write-differences.ts";

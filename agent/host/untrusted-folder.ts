@@ -2,10 +2,12 @@
  * Files and sockets in a folder that another user may write. Root must not follow a link there, nor wait on a named pipe. So each is opened as a
  * path only, checked, and then used through that descriptor.
  */
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { open } from "node:fs/promises";
-import { connect, type Socket } from "node:net";
+import { chmod, open } from "node:fs/promises";
+import { connect, createServer, type Socket } from "node:net";
+import { withShortPath } from "./short-path.ts";
 
 /** Of Linux; Node has no constant for it. */
 const O_PATH = 0o10000000;
@@ -16,6 +18,31 @@ export function connectNoFollow(folder: string, name: string): Promise<Socket | 
     const socket = connect(path);
     await once(socket, "connect");
     return socket;
+  });
+}
+
+const ACCEPT_WITHIN_MS = 30_000;
+
+/**
+ * Takes one connection from the folder's user, on a socket that is removed afterwards.
+ * @param invite makes that user connect to the socket of this name
+ */
+export function acceptNoFollow(
+  folder: string,
+  invite: (name: string) => Promise<unknown>,
+  take: (socket: Socket) => void,
+): Promise<void> {
+  const name = `${randomBytes(8).toString("hex")}.sock`;
+  return withShortPath(folder, name, async (path) => {
+    const server = createServer().once("connection", take);
+    try {
+      await once(server.listen(path), "listening");
+      // The folder's mode keeps all others out.
+      await withEntry(path, "isSocket", (socket) => chmod(socket, 0o666));
+      await Promise.all([once(server, "connection", { signal: AbortSignal.timeout(ACCEPT_WITHIN_MS) }), invite(name)]);
+    } finally {
+      server.close();
+    }
   });
 }
 

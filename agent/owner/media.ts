@@ -10,7 +10,7 @@ const RESOLVE_WITHIN_MS = 30_000;
 export interface MediaParts {
   readonly node: string;
   readonly images: Pick<Images, "close" | "look" | "resolve">;
-  readonly seeds: Pick<Seeds, "make" | "remove">;
+  readonly seeds: Pick<Seeds, "make" | "put" | "read" | "remove">;
   readonly events: Pick<EventRecorder, "event">;
 }
 
@@ -22,6 +22,10 @@ export class GuestMedia {
 
   constructor(parts: MediaParts) {
     this.#parts = parts;
+  }
+
+  get seeds(): MediaParts["seeds"] {
+    return this.#parts.seeds;
   }
 
   /** @throws StartRefused while it is not ready */

@@ -11,9 +11,18 @@ import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
-import type { QuiesceLevel } from "./request.ts";
-import { Admission, DEFAULT_PORT, startTransferServer, TransferClient, type TransferServer } from "./transfer/index.ts";
+import type { QuiesceLevel, ReplicationParts } from "./request.ts";
+import {
+  Admission,
+  type ChannelHandler,
+  DEFAULT_PORT,
+  startTransferServer,
+  TransferClient,
+  type TransferPeer,
+  type TransferServer,
+} from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
+import { withoutPause } from "./without-pause.ts";
 
 export interface NodeReplicationOptions
   extends Pick<NodeAgentOptions, "random" | "node" | "namespace" | "host" | "client" | "clock" | "log"> {
@@ -32,8 +41,17 @@ export interface NodeReplicationOptions
 /** How a Migration wants its data sent. */
 type Way = Pick<Migration["spec"], "type" | "network">;
 
+interface RunningSend {
+  readonly way: Way;
+  readonly bytesPerSecond?: number;
+  readonly onBytes: (bytes: number) => void;
+}
+
 /** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
 const IDENTITY_EVERY_MS = 30_000;
+
+/** For so long after a live migration, no run pauses the guest. */
+const SPARED_MS = 30_000;
 
 /** A target that is reached answers within this time, also at its second address. */
 const ANSWERS_WITHIN_MS = 3_000;
@@ -51,7 +69,10 @@ export class NodeReplication {
   readonly #migrations: WatchCache<Migration>;
   readonly #claims: Claims;
   readonly #bandwidth: Bandwidth;
+  /** By guest, on the clock's elapsedMs. */
+  readonly #sparedUntil = new Map<string, number>();
   #server: TransferServer | undefined;
+  #channels: ChannelHandler | undefined;
   #branchesKept = 0;
   #identityAt = Number.NEGATIVE_INFINITY;
 
@@ -134,18 +155,59 @@ export class NodeReplication {
       .filter(isOpen)
       .map(({ spec }) => spec)
       .filter((spec) => spec.guestName === guest.metadata.name && spec.targetNodeName === target);
-    await this.#send(guest, target, signal, wishes.find(({ type }) => type === "Secure") ?? wishes[0]);
+    const way = wishes.find(({ type }) => type === "Secure") ?? wishes[0];
+    await this.#send(guest, target, signal, await this.#parts(target, guest, way));
+  }
+
+  /** The run of a live migration. It does not pause the guest. */
+  async sendRunning(
+    guest: Guest,
+    target: string,
+    signal: AbortSignal,
+    { way, onBytes, ...limit }: RunningSend,
+  ): Promise<void> {
+    const parts = await this.#parts(target, guest, way);
+    await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
+  }
+
+  /** The guest has just arrived live. Its jobs run at once, and must not add to its downtime. */
+  arrivedLive(guest: string): void {
+    this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
+  }
+
+  #quiesce(guest: Guest, isLive: boolean): ReplicationParts["quiesce"] {
+    const { clock, drivers, namespace } = this.#options;
+    const { name } = guest.metadata;
+    if (clock.elapsedMs() >= (this.#sparedUntil.get(name) ?? 0)) this.#sparedUntil.delete(name);
+    const pause = (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level);
+    const isSpared = isLive || (this.#sparedUntil.has(name) && guest.status?.state !== "Stopped");
+    return isSpared ? withoutPause(() => drivers.live.holdWrites({ namespace, name }), pause) : pause;
+  }
+
+  /** For the channels of a live migration. */
+  async clientFor(guest: Guest, target: string, way: Way): Promise<TransferClient> {
+    return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
+  }
+
+  serveChannels(handler: ChannelHandler): void {
+    this.#channels = handler;
   }
 
   /** Uses the job with that target, or a temporary one. */
-  async #send(guest: Guest, target: string, signal: AbortSignal, way?: Way): Promise<void> {
+  async #send(
+    guest: Guest,
+    target: string,
+    signal: AbortSignal,
+    parts: Omit<ReplicationParts, "record">,
+    limit: { bytesPerSecond?: number } = {},
+  ): Promise<void> {
     const { node, storages } = this.#options;
     const volumes = storages.localVolumes(guest).filter(({ volume }) => isNewestOn(node, guest, volume));
     if (volumes.length === 0) return;
     const job = this.#jobTo(target, guest);
     // Ids of nodes begin with 1, so no job has this one.
     const jobId = job?.status?.jobId ?? `${guest.status?.vmid ?? 0}-0`;
-    await this.#jobs.runNow({ job: jobId, target, volumes }, guest, await this.#parts(target, guest, way), signal);
+    await this.#jobs.runNow({ job: jobId, target, volumes, ...limit }, guest, parts, signal);
   }
 
   /**
@@ -232,6 +294,7 @@ export class NodeReplication {
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
       sharedLimit: (address) => this.#bandwidth.receivingAt(address),
       report: this.#options.report,
+      channels: () => this.#channels,
       onKept: () => this.#branchesKept++,
       log: log.child({ part: "transfer" }),
     });
@@ -252,7 +315,18 @@ export class NodeReplication {
 
   /** What a run to this target needs. @throws QuorateError when the target can't be asked now. */
   async #parts(targetName: string, guest: Guest, way?: Way) {
-    const { host, clock, namespace, caches, storages, drivers } = this.#options;
+    const { host, clock, storages } = this.#options;
+    return {
+      host,
+      storage: (storage: string) => storages.of(storage),
+      target: this.#transport.connect(await this.#peer(targetName, guest, way), clock),
+      isAtRest: () => this.#options.isAtRest(guest),
+      quiesce: this.#quiesce(guest, false),
+    };
+  }
+
+  async #peer(targetName: string, guest: Guest, way?: Way): Promise<TransferPeer> {
+    const { caches } = this.#options;
     const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
     if (endpoint?.address === undefined) {
       throw new QuorateError(
@@ -272,22 +346,13 @@ export class NodeReplication {
     }
     const { identity } = await this.#transport.identity.current([]);
     return {
-      host,
-      storage: (storage: string) => storages.of(storage),
-      target: this.#transport.connect(
-        {
-          node: targetName,
-          addresses,
-          ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
-          identity,
-          compression,
-          isInsecure: type === "Insecure",
-          sharedLimit: (address) => this.#bandwidth.sendingTo(address),
-        },
-        clock,
-      ),
-      isAtRest: () => this.#options.isAtRest(guest),
-      quiesce: (level: QuiesceLevel) => drivers.quiesce(guestDefinition(guest, namespace), level),
+      node: targetName,
+      addresses,
+      ...(endpoint.port === undefined ? {} : { port: endpoint.port }),
+      identity,
+      compression,
+      isInsecure: type === "Insecure",
+      sharedLimit: (address) => this.#bandwidth.sendingTo(address),
     };
   }
 }

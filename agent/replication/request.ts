@@ -47,6 +47,8 @@ export interface ReplicationParts {
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */
   readonly onProgress?: (progress: Progress) => void;
+  /** Called for each piece that is sent. */
+  readonly onBytes?: (bytes: number) => void;
   readonly clock?: Clock;
 }
 

@@ -215,7 +215,10 @@ export class VolumeRun {
       stamp: this.#begun().now.versions.find(({ id }) => id === step.to.id)?.stamp,
       produce: (output) => parts.host.spawn(command, args, { stdio: ["ignore", output, "pipe"] }),
       failure: (error) => this.storage.failure(error),
-      onBytes: (count) => meter.add(count),
+      onBytes: (count) => {
+        meter.add(count);
+        parts.onBytes?.(count);
+      },
       ...(request.bytesPerSecond === undefined ? {} : { bytesPerSecond: request.bytesPerSecond }),
       ...(signal === undefined ? {} : { signal }),
     });

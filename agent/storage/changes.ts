@@ -1,5 +1,6 @@
 /** Tells of the changes that are made through a driver, so that nobody has to poll a storage. */
 import type { StorageDriver } from "./driver.ts";
+import type { IncomingCopies } from "./incoming.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
@@ -26,7 +27,7 @@ const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 
 const DRIVER: Effects<StorageDriver> = {
   ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
-  ...all(null, "name", "type", "shared", "replication", "branches", "snapshots"),
+  ...all(null, "name", "type", "shared", "replication", "branches", "incoming", "snapshots"),
   ...all(null, "inspect", "list", "health", "requireGuest", "grow", "deactivate"),
 };
 const REPLICATION: Effects<ReplicationStorage> = {
@@ -41,6 +42,10 @@ const BRANCHES: Effects<KeptBranches> = {
   ...all(ofVolume, "replace", "show"),
   destroy: () => ({}),
   ...all(null, "list", "poolBytes", "open", "close"),
+};
+const INCOMING: Effects<IncomingCopies> = {
+  ...all(ofVolume, "keep", "drop", "leave"),
+  ...all(null, "open", "usedBytes", "freeBytes"),
 };
 const SNAPSHOTS: Effects<SnapshotAccess> = { ...all(ofVolume, "restore", "link"), ...all(null, "open", "close") };
 
@@ -64,11 +69,12 @@ export function withChanges(driver: StorageDriver, listener: (change: StorageCha
       return { ...receiving, commit: (arrival) => receiving.commit(arrival).finally(() => arrived(arrival.stamp)) };
     },
   });
-  const { replication, branches, snapshots } = driver;
+  const { replication, branches, incoming, snapshots } = driver;
   return {
     ...watch(driver, DRIVER),
     ...(replication && { replication: watchReplication(replication) }),
     ...(branches && { branches: watch(branches, BRANCHES) }),
+    ...(incoming && { incoming: watch(incoming, INCOMING) }),
     ...(snapshots && { snapshots: watch(snapshots, SNAPSHOTS) }),
   };
 }

@@ -1,10 +1,13 @@
 import type { StorageState } from "../../crds/index.ts";
+import type { ActiveVolume, IncomingCopies } from "./incoming.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { ReplicationStorage } from "./replication-storage.ts";
 import type { SnapshotAccess } from "./snapshot-access.ts";
 import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
+
+export type { ActiveVolume } from "./incoming.ts";
 
 /**
  * What not every storage can do. `Resume`: go on with a stream that was cut. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
@@ -55,13 +58,6 @@ export interface FoundVolume {
   readonly replicaOf?: JobId;
 }
 
-/** The disk of a volume that a guest may use. */
-export interface ActiveVolume {
-  readonly path: string;
-  /** Whether to open it with O_DIRECT. */
-  readonly direct: boolean;
-}
-
 export interface StorageDriver {
   readonly name: string;
   readonly type: string;
@@ -71,6 +67,8 @@ export interface StorageDriver {
   readonly replication?: ReplicationStorage;
   /** Absent: what `replication` keeps is not shown as RecoveryPoints. */
   readonly branches?: KeptBranches;
+  /** Absent: a running guest cannot take its volumes along, unless the storage is shared. */
+  readonly incoming?: IncomingCopies;
   /** Absent: its guests have no GuestSnapshots, clones and drills. */
   readonly snapshots?: SnapshotAccess;
 

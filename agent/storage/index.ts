@@ -5,6 +5,7 @@ export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } f
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
 export { Guarantee, isNeeded, marked, marksOfTakeOver, neededBy, type Others } from "./guarantee.ts";
 export { requireGuest } from "./guest-mark.ts";
+export type { IncomingCopies } from "./incoming.ts";
 export { branchName, type KeptBranch, type KeptBranches } from "./kept-branches.ts";
 export {
   checkedJob,

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { lackingHardware, type NodeMachines, stateVolumes } from "../../../crds/index.ts";
+import { lackingHardware, type MachineAccelerator, type NodeMachines, stateVolumes } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { Disk, GuestKey, StartOptions } from "../driver.ts";
@@ -10,7 +10,7 @@ import type { HostConfinement } from "./confinement.ts";
 import { makeDeviceNode } from "./device-nodes.ts";
 import type { GuestUser, GuestUsers } from "./guest-user.ts";
 import { planHardware } from "./hardware.ts";
-import { checkDefinition, qemuArguments, type Setup } from "./qemu-args.ts";
+import { checkDefinition, paddedMemory, qemuArguments, type Setup } from "./qemu-args.ts";
 import { makeRuntimeFolder } from "./runtime-folder.ts";
 import type { Machine } from "./shape.ts";
 import { writeStarted } from "./started.ts";
@@ -21,6 +21,19 @@ import type { Tpms } from "./tpm.ts";
 /** A machine's unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate. */
 export function permitOf(guest: GuestKey): string {
   return `/run/quorate/starting/${guestId(guest)}.permit`;
+}
+
+/** What a running machine has beyond its definition. The target of its migration must have the same. */
+export interface Replica {
+  readonly accelerator: MachineAccelerator;
+  readonly memoryBytes: number;
+  /** What its cards tell the guest, by network. */
+  readonly mtus: Readonly<Record<string, number>>;
+}
+
+export interface LaunchOptions extends StartOptions {
+  /** With it, the machine does not boot, but waits for a migration. */
+  readonly replica?: Replica;
 }
 
 export interface LaunchParts {
@@ -34,7 +47,7 @@ export interface LaunchParts {
 }
 
 /** Prepares the host for a machine, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
-export async function launchMachine(guest: Machine, options: StartOptions, parts: LaunchParts): Promise<void> {
+export async function launchMachine(guest: Machine, options: LaunchOptions, parts: LaunchParts): Promise<void> {
   const { host, confinement, users, tpms } = parts;
   const { emulator, setup } = await chooseSetup(guest, options, parts);
   const args = qemuArguments(guest, setup);
@@ -71,14 +84,15 @@ export async function launchMachine(guest: Machine, options: StartOptions, parts
 
 async function chooseSetup(
   guest: Machine,
-  options: StartOptions,
+  options: LaunchOptions,
   { host, support, otherNodes, translationBufferMiB }: LaunchParts,
 ): Promise<{ emulator: string; setup: Setup }> {
   checkDefinition(guest);
   const { offer, ioUring, vhostNet } = await support.require(guest.name, guest.spec);
   const uefi = await support.uefi(guest.name, guest.spec);
   const facts = { own: offer, others: otherNodes(), uefiVariablesBytes: uefi?.variablesBytes, newUuid: randomUUID };
-  const hardware = planHardware(guest, facts);
+  const { replica } = options;
+  const hardware = (replica && guest.spec.hardware) ?? planHardware(guest, facts);
   const lacking = lackingHardware(offer, hardware);
   if (lacking !== undefined) throw new QuorateError("StartFailed", `guest "${guest.name}": this node ${lacking}`);
   for (const file of kernelFiles(guest))
@@ -88,12 +102,31 @@ async function chooseSetup(
         `guest "${guest.name}": no ${file} on this node; put it there on every node`,
       );
   const taps = await Promise.all(tapsOf(guest).map(async (tap) => ({ ...tap, mtu: await requireBridge(host, tap) })));
+  if (replica !== undefined) requireSame(guest, replica, offer.accelerator, taps);
   const disks: Disk[] = [];
   for (const disk of options.disks)
     disks.push(disk.device ? { ...disk, path: await makeDeviceNode(host, guest.vmid, "b", disk.device) } : disk);
   const { emulator, accelerator } = offer;
-  const backends = { hardware, disks, media: options.media ?? {}, taps, ioUring, vhostNet };
-  return { emulator, setup: { ...backends, accelerator, translationBufferMiB, uefi } };
+  const backends = { hardware, disks, media: options.media ?? {}, ioUring, vhostNet };
+  const same = {
+    taps: taps.map((tap) => ({ ...tap, mtu: replica?.mtus[tap.name] ?? tap.mtu })),
+    memoryBytes: replica?.memoryBytes ?? paddedMemory(guest, accelerator, offer.version),
+    isIncoming: replica !== undefined,
+  };
+  return { emulator, setup: { ...backends, ...same, accelerator, translationBufferMiB, uefi } };
+}
+
+/** @throws QuorateError LiveUnavailable */
+function requireSame(guest: Machine, replica: Replica, accelerator: MachineAccelerator, taps: Setup["taps"]): void {
+  const refuse = (why: string) =>
+    new QuorateError("LiveUnavailable", `guest "${guest.name}" ${why}, or move it with a restart`);
+  if (replica.accelerator !== accelerator)
+    throw refuse(`runs with ${replica.accelerator}, but this node has ${accelerator}; choose another node`);
+  const narrow = taps.find(({ name, mtu }) => mtu < (replica.mtus[name] ?? 0));
+  if (narrow !== undefined)
+    throw refuse(
+      `has an MTU of ${replica.mtus[narrow.name]}, but bridge ${narrow.bridge} of this node has ${narrow.mtu}; raise it`,
+    );
 }
 
 async function chooseUser(guest: Machine, folder: string, setup: Setup, parts: LaunchParts): Promise<GuestUser> {

@@ -9,6 +9,8 @@ import { QmpClient, type QmpEvent } from "./qmp.ts";
 export const HELD_MONITOR = "agent-qmp.sock";
 /** The socket for short connections: of the host's shutdown while the agent hangs, and of people. Machines of older releases have only this one. */
 export const SHARED_MONITOR = "qmp.sock";
+/** The socket of a live migration, whose commands may take long. */
+export const MIGRATION_MONITOR = "migration-qmp.sock";
 
 /** The QMP connections to the machines of this host. */
 export class Monitors {

@@ -4,6 +4,7 @@ import type { Host } from "../../host/index.ts";
 import type { GuestKey, GuestProcess, GuestStatus } from "../driver.ts";
 import { guestId } from "../names.ts";
 import type { QmpClient } from "./qmp.ts";
+import { completedWrites, limitWrites, type Qmp, stallWrites } from "./write-limits.ts";
 
 export interface PausesOptions {
   readonly host: Host;
@@ -17,6 +18,8 @@ const RESUME_ATTEMPTS = 3;
 const RESUME_PAUSE_MS = 500;
 /** Holds a file for each machine that is paused for a snapshot. It is outside of the folder that a machine itself can fill. */
 const PAUSED = "/run/quorate/paused";
+/** In such a file: only its writes are held. */
+const WRITES = "writes";
 
 /** Machines that are paused for snapshots. A mark on the host says which, so that none stays paused when an agent dies. */
 export class Pauses {
@@ -31,7 +34,7 @@ export class Pauses {
    * resumed.
    */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
-    if (!(await this.#isMarked(key))) return false;
+    if ((await this.#markOf(key)) === undefined) return false;
     await this.#options.withQmp(key, (qmp) => this.#continue(key, qmp));
     return true;
   }
@@ -47,7 +50,7 @@ export class Pauses {
    */
   async atRest(guest: GuestProcess): Promise<"Stopped" | "Paused" | undefined> {
     // The mark is read before the state: if the mark is gone, the machine has already been resumed.
-    const forgotten = await this.#isMarked(guest);
+    const forgotten = (await this.#markOf(guest)) === "";
     const { state, message } = await this.#options.state(guest);
     if (state === "Stopped" || (state === "Paused" && !forgotten)) return state;
     if (state !== "Running" && state !== "Paused") {
@@ -60,10 +63,20 @@ export class Pauses {
   async pause(key: GuestKey): Promise<void> {
     const { host, withQmp } = this.#options;
     await withQmp(key, async (qmp) => {
+      if ((await this.#markOf(key)) === WRITES) await this.#continue(key, qmp);
       // The mark is written before the pause. If the agent dies in between, the next one finds it.
       await host.writeFileAtomic(mark(key), "", { mode: 0o600 });
       await qmp.command("stop", undefined, TIMEOUT_MS);
     });
+  }
+
+  /** The machine runs on, but its writes wait. Call `resume` even if this fails. @returns what says whether none has completed since */
+  async holdWrites(key: GuestKey): Promise<() => Promise<boolean>> {
+    const { host, clock, withQmp } = this.#options;
+    const qmp: Qmp = (command, args) => withQmp(key, (client) => client.command(command, args, TIMEOUT_MS));
+    await host.writeFileAtomic(mark(key), WRITES, { mode: 0o600, untilReset: true });
+    const before = await stallWrites(qmp, clock);
+    return async () => (await completedWrites(qmp)) === before;
   }
 
   /** Repeated at once when the busy host was too slow, because the guest stands still. */
@@ -83,12 +96,13 @@ export class Pauses {
   }
 
   async #continue(key: GuestKey, qmp: QmpClient): Promise<void> {
-    await qmp.command("cont", undefined, TIMEOUT_MS);
+    if ((await this.#markOf(key)) === WRITES) await limitWrites((name, args) => qmp.command(name, args, TIMEOUT_MS), 0);
+    else await qmp.command("cont", undefined, TIMEOUT_MS);
     await this.forget(key);
   }
 
-  async #isMarked(key: GuestKey): Promise<boolean> {
-    return (await this.#options.host.readFile(mark(key))) !== undefined;
+  async #markOf(key: GuestKey): Promise<string | undefined> {
+    return (await this.#options.host.readFile(mark(key)))?.toString();
   }
 }
 

@@ -3,7 +3,7 @@ import { stateVolumes } from "../../../crds/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
 import { type Backends, deviceArguments, fileNode, json, readOnlyNode } from "./device-args.ts";
 import type { Uefi } from "./firmware.ts";
-import { HELD_MONITOR, SHARED_MONITOR } from "./monitors.ts";
+import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
 import type { Machine, MachineSpec } from "./shape.ts";
 import { TPM_SOCKET } from "./tpm.ts";
 
@@ -13,6 +13,10 @@ export interface Setup extends Backends {
   /** MiB for translated code; TCG only. */
   readonly translationBufferMiB?: number | undefined;
   readonly uefi?: Uefi | undefined;
+  /** In place of the whole MiB of its definition. */
+  readonly memoryBytes?: number | undefined;
+  /** It waits for a migration, and then for `cont`. */
+  readonly isIncoming?: boolean;
 }
 
 const MIB = 1024 * 1024;
@@ -27,16 +31,23 @@ const HYPER_V =
  */
 export function qemuArguments(guest: Machine, setup: Setup): string[] {
   const { uuid, generationId } = setup.hardware;
+  const memory = setup.memoryBytes
+    ? `${Math.floor(setup.memoryBytes / 1024)}k`
+    : `${Math.floor(guest.memoryBytes / MIB)}M`;
   checkDefinition(guest);
   return [
     ...["-name", `guest=${guestId(guest)},debug-threads=on`],
     ...["-nodefaults", "-no-user-config", "-display", "none", "-msg", "timestamp=on"],
     ...["-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"],
     ...boardArguments(guest, setup),
-    ...["-smp", String(guest.cpus), "-m", `${Math.floor(guest.memoryBytes / MIB)}M`],
+    ...["-smp", String(guest.cpus), "-m", memory],
+    ...(setup.isIncoming ? ["-incoming", "defer", "-S"] : []),
     ...(uuid === undefined ? [] : ["-uuid", uuid]),
     ...(generationId === undefined ? [] : json("-device", { driver: "vmgenid", guid: generationId })),
-    ...[SHARED_MONITOR, HELD_MONITOR].flatMap((socket) => ["-qmp", `unix:${socket},server=on,wait=off`]),
+    ...[SHARED_MONITOR, HELD_MONITOR, MIGRATION_MONITOR].flatMap((socket) => [
+      "-qmp",
+      `unix:${socket},server=on,wait=off`,
+    ]),
     ...["-chardev", "socket,id=console,path=console.sock,server=on,wait=off,logfile=console.log,logappend=on"],
     ...["-serial", "chardev:console", "-vnc", "unix:vnc.sock"],
     // The machine stands still until the agent has seen why, also if the agent is away at that moment.
@@ -45,6 +56,17 @@ export function qemuArguments(guest: Machine, setup: Setup): string[] {
     ...tpmArguments(guest.spec),
     ...kernelArguments(guest.spec),
   ];
+}
+
+/** Under emulation, QEMU before 9.0 misses writes during a migration if the size of the memory is a multiple of 256 KiB (upstream's 03bfc2188f). */
+export function losesPages(accelerator: MachineAccelerator, majorVersion: number, memoryBytes: number): boolean {
+  return accelerator === "TCG" && majorVersion < 9 && memoryBytes % (256 * 1024) === 0;
+}
+
+/** The size of memory with which a machine can migrate. Undefined: that of its definition. */
+export function paddedMemory(guest: Machine, accelerator: MachineAccelerator, version: string): number | undefined {
+  const bytes = Math.floor(guest.memoryBytes / MIB) * MIB;
+  return losesPages(accelerator, Number.parseInt(version, 10), bytes) ? bytes + 8192 : undefined;
 }
 
 function boardArguments({ spec, memoryBytes }: Machine, setup: Setup): string[] {

@@ -13,7 +13,6 @@ import type {
   GuestState,
   GuestStatus,
   ReconcileOptions,
-  StartOptions,
   StopOptions,
   Suspects,
   VolumeContent,
@@ -26,7 +25,9 @@ import { machineConsole } from "./console.ts";
 import { removeDeviceNodes } from "./device-nodes.ts";
 import { Faults } from "./faults.ts";
 import { GuestUsers } from "./guest-user.ts";
-import { type LaunchParts, launchMachine, permitOf } from "./launch.ts";
+import { type LaunchOptions, type LaunchParts, launchMachine, permitOf } from "./launch.ts";
+import { LiveMachines } from "./migration/live-machines.ts";
+import { markMigration, migrationEnd } from "./migration-marks.ts";
 import { Monitors } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 import { Reconciler } from "./reconcile.ts";
@@ -64,6 +65,8 @@ const QEMU_STATES: Readonly<Record<string, GuestState>> = {
   suspended: "Paused",
   prelaunch: "Starting",
   inmigrate: "Starting",
+  "finish-migrate": "Paused",
+  postmigrate: "Paused",
 };
 
 /** Virtual machines, each a transient systemd unit of the host: they outlive the agent. */
@@ -71,6 +74,7 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
   readonly name = "QEMU";
   readonly quiesce: SnapshotHolds;
   readonly console: ConsoleAccess;
+  readonly live: LiveMachines;
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #units: HostUnits;
@@ -107,6 +111,12 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
       withQmp: (key, work) => monitors.with(key, work),
     });
     this.#reconciler = new Reconciler({ host, clock, monitors, holds: this.quiesce, tpms });
+    this.live = new LiveMachines({
+      ...{ host, clock, holds: this.quiesce },
+      start: (guest, options) => this.start(guest, options),
+      stop: (guest) => this.stop(guest, { timeoutSeconds: 0 }),
+      state: async (guest) => this.#state(guest, await this.#units.status(guest.unit)),
+    });
   }
 
   /** In what way machines are less confined than they should be. Undefined before the first start, if nothing is known. */
@@ -154,10 +164,10 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     return uefi && { file: uefi.template };
   }
 
-  async start(guest: Machine, options: StartOptions): Promise<void> {
+  async start(guest: Machine, options: LaunchOptions): Promise<void> {
     await this.#turns.run(guestId(guest), async () => {
       const { active } = await this.#units.status(guest.unit);
-      if (active === "active") return this.#untilAnswering(guest, options.signal);
+      if (active === "active" && options.replica === undefined) return this.#untilAnswering(guest, options);
       if (active !== "inactive" && active !== "failed")
         throw new QuorateError("Locked", `guest "${guest.name}" is ${active} on this host`);
       // A machine that ended by itself, or an agent that died during a start, has left something.
@@ -165,9 +175,10 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
       await removeDeviceNodes(this.#host, guest.vmid);
       await Promise.all([this.quiesce.forget(guest), this.#faults.forget(guest)]);
       this.#reconciler.forget(guest);
+      await markMigration(this.#host, guest, options.replica && "Target");
       try {
         await launchMachine(guest, options, this.#parts);
-        await this.#untilAnswering(guest, options.signal);
+        await this.#untilAnswering(guest, options);
       } catch (error) {
         if (await this.#isGone(guest, 0).catch(() => false)) await this.#cleanUp(guest).catch(() => {});
         throw error;
@@ -206,7 +217,9 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     });
     if (said === undefined) return { pendingChanges: [], addresses: [] };
     if (said !== "running") await this.quiesce.whenFree(guest, () => this.#faults.resume(guest, said));
-    return this.#reconciler.reconcile(guest, grow);
+    // The target has made its disks with their present sizes.
+    const isMigrating = (await migrationEnd(this.#host, guest)) !== undefined;
+    return this.#reconciler.reconcile(guest, isMigrating ? undefined : grow);
   }
 
   /** Cuts console logs that have grown, and removes what machines that ended by themselves have left. A failure does not hold up the others. */
@@ -265,6 +278,8 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     const id = guestId(guest);
     const ask = async (): Promise<GuestStatus> => {
       const said = await this.#runState(guest);
+      // With all of its state, it still is not the guest until it has been handed over.
+      if (said !== "running" && (await migrationEnd(this.#host, guest)) === "Target") return { state: "Starting" };
       const fault = await this.#faults.of(guest, said);
       const state = QEMU_STATES[said] ?? (fault && "Paused");
       return state === undefined
@@ -312,7 +327,7 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     return !commandLine.includes(`guest=${guestId(guest)},`);
   }
 
-  async #untilAnswering(guest: Machine, signal: AbortSignal | undefined): Promise<void> {
+  async #untilAnswering(guest: Machine, { signal, replica }: LaunchOptions): Promise<void> {
     let last = "";
     const answers = async () => {
       const unit = await this.#units.status(guest.unit);
@@ -325,7 +340,7 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
       }
       const { state, message } = await this.#state(guest, unit);
       last = message ?? state;
-      return state === "Running" || state === "Paused";
+      return replica ? state === "Starting" && unit.active === "active" : state === "Running" || state === "Paused";
     };
     if (await pollUntil(this.#clock, answers, START_WITHIN_MS, signal)) return;
     throw new QuorateError(

@@ -46,7 +46,8 @@ export class Reconciler {
     this.#sizes.delete(guestId(guest));
   }
 
-  async reconcile(guest: Machine, grow: Grow): Promise<GuestDetails> {
+  /** @param grow absent: disks keep their sizes for now */
+  async reconcile(guest: Machine, grow: Grow | undefined): Promise<GuestDetails> {
     const { host, tpms } = this.#parts;
     let started = await readStarted(host, guest);
     if (started === undefined) {
@@ -57,13 +58,13 @@ export class Reconciler {
     }
     const network = await replug(host, tapsOf(started));
     const tpm = started.spec.tpm === "Enabled" ? await tpms.fault(guest) : undefined;
-    const sizes = await this.#growDisks(started, guest, grow);
+    const sizes = grow && (await this.#growDisks(started, guest, grow));
     const hasAgent = started.spec.agent === "Enabled";
     const told = hasAgent ? await this.#askAgent(started) : undefined;
     const fixed = (started.spec.networks ?? []).flatMap(({ address }) => address?.split("/")[0] ?? []);
-    const fault = network ?? tpm ?? sizes.fault;
+    const fault = network ?? tpm ?? sizes?.fault;
     return {
-      pendingChanges: [...new Set([...pendingChanges(started, guest), ...(sizes.isPending ? ["volumes"] : [])])],
+      pendingChanges: [...new Set([...pendingChanges(started, guest), ...(sizes?.isPending ? ["volumes"] : [])])],
       addresses: told !== undefined && told.length > 0 ? told : usable(fixed),
       ...(hasAgent ? { agentAnswers: told !== undefined } : {}),
       ...(fault === undefined ? {} : { fault }),

@@ -4,10 +4,13 @@ import { Turns } from "../../turns.ts";
 import type { GuestKey, Held, LetGo, Quiescer } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { Freezes } from "./freezes.ts";
+import { migrationEnd } from "./migration-marks.ts";
 import { Pauses, type PausesOptions } from "./pauses.ts";
 import type { Machine, MachineSpec } from "./shape.ts";
 
 const LIMIT_MS = 1_000;
+/** Well below the 30 s after which guests reset a disk. */
+const WRITES_LIMIT_MS = 10_000;
 
 interface Hold {
   sinceMs?: number;
@@ -22,6 +25,7 @@ interface Hold {
 /** Holds machines still for snapshots: one hold of a machine at a time, and each for a limited time. */
 export class SnapshotHolds implements Quiescer<MachineSpec> {
   readonly #clock: Clock;
+  readonly #isMigrating: (key: GuestKey) => Promise<boolean>;
   readonly #pauses: Pauses;
   readonly #freezes: Freezes;
   readonly #turns = new Turns();
@@ -30,6 +34,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
 
   constructor(options: PausesOptions) {
     this.#clock = options.clock;
+    this.#isMigrating = async (key) => (await migrationEnd(options.host, key)) !== undefined;
     this.#pauses = new Pauses(options);
     this.#freezes = new Freezes(options.host, options.clock);
   }
@@ -94,6 +99,38 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     };
   }
 
+  /** As a hold of level `Pause`, but the machine runs on and answers on its network. Only its writes wait. */
+  async holdWrites(guest: GuestKey): Promise<LetGo> {
+    const endTurn = await this.#turns.take(guestId(guest));
+    const sinceMs = this.#clock.elapsedMs();
+    const done = new AbortController();
+    let isStill: () => Promise<boolean>;
+    try {
+      await this.#pauses.resumeForgotten(guest);
+      isStill = await this.#pauses.holdWrites(guest);
+    } catch (error) {
+      await this.#pauses.resumeForgotten(guest).finally(endTurn);
+      throw error;
+    }
+    const ended = this.#clock
+      .sleep(WRITES_LIMIT_MS, done.signal)
+      .catch(() => {})
+      .then(() => this.#pauses.resume(guest))
+      .finally(endTurn);
+    // A failure is told when the caller lets go.
+    ended.catch(() => {});
+    return async (): Promise<Held> => {
+      const wasStill = await isStill().catch(() => false);
+      done.abort();
+      await ended;
+      if (wasStill) return { consistency: "Crash", note: `writes waited for ${this.#clock.elapsedMs() - sinceMs} ms` };
+      throw new QuorateError(
+        "SnapshotsTooSlow",
+        `guest "${guest.name}" wrote between its snapshots; they are made again`,
+      );
+    };
+  }
+
   /** Ends what an earlier hold left: the agent died, or the machine did not hear it. Returns whether there was anything. */
   async resumeForgotten(key: GuestKey): Promise<boolean> {
     if (this.#turns.isTaken(guestId(key))) return false;
@@ -103,9 +140,21 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     });
   }
 
-  /** Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold. */
+  /** Waits for the present hold, ends what earlier ones have left, and does the work before the next. So a migration inherits no pause and no freeze. */
+  async afterHolds(key: GuestKey, work: () => Promise<void>): Promise<void> {
+    await this.#turns.run(guestId(key), async () => {
+      await this.#pauses.resumeForgotten(key);
+      await this.#freezes.thaw(key);
+      await work();
+    });
+  }
+
+  /** Does work that no snapshot may meet: it uses the guest agent, or resumes the machine. Does nothing during a hold or a migration. */
   async whenFree(key: GuestKey, work: () => Promise<void>): Promise<void> {
-    if (!this.#turns.isTaken(guestId(key)) && !this.#freezes.isThawing(key)) await this.#turns.run(guestId(key), work);
+    if (this.#turns.isTaken(guestId(key)) || this.#freezes.isThawing(key)) return;
+    await this.#turns.run(guestId(key), async () => {
+      if (!(await this.#isMigrating(key))) await work();
+    });
   }
 
   /** The machine is started anew. Holds of its earlier process no longer count. */
@@ -117,6 +166,8 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   async #begin(guest: Machine, level: "Freeze" | "Pause", hold: Hold): Promise<void> {
     hold.atRest = await this.#pauses.atRest(guest);
     if (hold.atRest !== undefined) return;
+    if (await this.#isMigrating(guest))
+      throw new QuorateError("Locked", `guest "${guest.name}" is being migrated; try again afterwards`);
     const begins = () => {
       hold.sinceMs ??= this.#clock.elapsedMs();
     };

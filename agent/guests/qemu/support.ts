@@ -32,6 +32,7 @@ export interface Support {
 
 /** Finds out what this host has for virtual machines. */
 export class MachineSupport {
+  #features: { readonly of: string; readonly names: string[] } | undefined;
   readonly #options: SupportOptions;
   readonly #clock: Clock;
   #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
@@ -84,6 +85,20 @@ export class MachineSupport {
     const { ioUring, ...emulator } = this.#emulator.found;
     const vhostNet = emulator.accelerator === "KVM" && (await this.#canOpen("/dev/vhost-net"));
     return { offer: { ...offer, ...emulator }, ioUring, vhostNet };
+  }
+
+  /** The features of the CPU that the model `host` gives a machine here. */
+  async cpuFeatures({ emulator, accelerator, version }: Support["offer"]): Promise<string[]> {
+    const of = `${emulator} ${accelerator} ${version}`;
+    if (this.#features?.of === of) return this.#features.names;
+    const [accel, name] = accelerator === "KVM" ? ["kvm", "host"] : ["tcg,tb-size=1", "max"];
+    const expand = { type: "static", model: { name } };
+    const query = ["query-cpu-model-expansion"];
+    const [answer] = (await withoutMachine(this.#options.host, emulator, ["-accel", accel], query, expand)) ?? [];
+    const props = (answer as { model: { props: object } } | undefined)?.model.props ?? {};
+    const names = Object.entries(props).flatMap(([feature, value]) => (value === true ? [feature] : []));
+    if (names.length > 0) this.#features = { of, names };
+    return names;
   }
 
   /** The UEFI that can read the machine's variables. Undefined for a machine with a BIOS. @throws QuorateError ToolMissing */
@@ -168,9 +183,12 @@ async function withoutMachine(
   emulator: string,
   args: readonly string[],
   queries: readonly string[],
+  ofQueries?: object,
 ): Promise<unknown[] | undefined> {
   const plain = ["-S", "-nodefaults", "-no-user-config", "-display", "none", "-machine", "none", "-qmp", "stdio"];
-  const input = ["qmp_capabilities", ...queries, "quit"].map((execute) => JSON.stringify({ execute, id: execute }));
+  const input = ["qmp_capabilities", ...queries, "quit"].map((execute) =>
+    JSON.stringify({ execute, id: execute, arguments: queries.includes(execute) ? ofQueries : undefined }),
+  );
   try {
     const { stdout } = await host.run(emulator, [...plain, ...args], {
       timeoutMs: TIMEOUT_MS,

@@ -4,6 +4,7 @@ import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { GuestVolume, JobId, Stamp, VersionRef, VolumeState } from "../../storage/index.ts";
 import type { ReplicationTarget, VolumeStream } from "../target.ts";
+import { type Channel, type ChannelRequest, openChannel } from "./channels.ts";
 import type { Compression } from "./compression.ts";
 import { Connection } from "./connection.ts";
 import type { Dialect } from "./dialect.ts";
@@ -142,6 +143,13 @@ export class TransferClient implements ReplicationTarget {
 
   async remove(job: JobId, volume: GuestVolume): Promise<void> {
     await this.#ask({ op: "remove", job, volume });
+  }
+
+  /** A connection of a live migration. The caller closes it. */
+  async channel(request: ChannelRequest, signal?: AbortSignal): Promise<Channel> {
+    const connection = await this.#connect(signal);
+    const limit = this.#peer.sharedLimit?.(connection.addresses.remote);
+    return openChannel(connection, request, { limit, isInsecure: this.#peer.isInsecure });
   }
 
   async #ask<Op extends Operation>(request: Request & { readonly op: Op }): Promise<Result<Op>> {

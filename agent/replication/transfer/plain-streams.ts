@@ -29,6 +29,11 @@ export class PlainStreams {
 
   /** Waits until the sender has come to the port. @throws QuorateError NetworkUnreachable */
   async invite(connection: Connection): Promise<SocketReader> {
+    return new SocketReader(await this.inviteSocket(connection));
+  }
+
+  /** The same, for bytes in both directions. */
+  async inviteSocket(connection: Connection): Promise<Socket> {
     const ticket = randomBytes(TICKET_CHARACTERS / 2).toString("hex");
     const { promise: came, resolve: take } = Promise.withResolvers<Socket | undefined>();
     const timer = setTimeout(() => take(undefined), WITHIN_MS);
@@ -39,7 +44,7 @@ export class PlainStreams {
       await connection.send({ ok: true, result: { port, ticket } });
       const socket = await came;
       if (socket === undefined) throw closedPort(port, "the sender did not come");
-      return new SocketReader(socket);
+      return socket.setNoDelay(true);
     } finally {
       clearTimeout(timer);
       this.#awaited.delete(ticket);

@@ -3,6 +3,7 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
 import { answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
+import { asksForChannel, type ChannelHandler, serveChannel } from "./channels.ts";
 import { Connection } from "./connection.ts";
 import { type Frame, MAX_REQUEST_BYTES } from "./frames.ts";
 import { answerToHello, dialectOf } from "./handshake.ts";
@@ -27,6 +28,8 @@ const FINISH_WITHIN_MS = 5_000;
 
 export interface TransferServerOptions extends ServedVolumes {
   readonly identity: TlsIdentity;
+  /** Serves live migrations. */
+  readonly channels?: () => ChannelHandler | undefined;
   readonly listen: { readonly address: string; readonly port: number };
   /** Time limit for the TLS handshake; 10 s by default. */
   readonly handshakeWithinMs?: number;
@@ -151,6 +154,8 @@ async function serve(
       await connection.send({ ok: true, result: greeting });
       message = messageIn(await connection.reader.next(REQUEST_WITHIN_MS));
     }
+    if (asksForChannel(message))
+      return await serveChannel(message, { peer, connection, plain: streams.plain }, options.channels?.());
     do {
       const dialect = dialectOf(message);
       const request = parseRequest(dialect.readRequest(message));

@@ -4,6 +4,7 @@
  *     vm-100-root/
  *       volume.json        whose it is, and its versions with their holds and marks
  *       live/disk.raw      a subvolume. A copy has none
+ *       incoming/disk.raw  a subvolume of a copy, while a live migration writes to it
  *       versions/NAME/     read-only snapshots
  *
  * A change takes effect when `volume.json` is replaced. Subvolumes are made before that, and removed after it. So an interruption leaves at most a
@@ -32,6 +33,8 @@ export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | 
   readonly incarnation: string;
   /** The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept branch. */
   readonly endedLive?: string | undefined;
+  /** The id of the version from which `incoming` was made. */
+  readonly incomingFrom?: string;
   /** The `order` of the next version. */
   readonly next: number;
   readonly versions: readonly StoredVersion[];
@@ -169,7 +172,7 @@ export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: strin
 
 /** Whether a person has put something into the folder of a volume or of a kept branch. */
 export async function holdsForeignData({ folders }: Host, id: VolumeId, folder: string): Promise<boolean> {
-  const isOurs = (name: string) => /^(live|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
+  const isOurs = (name: string) => /^(live|incoming|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
   const versions = await folders.list(`${folder}/versions`);
   return !(await folders.list(folder)).every(isOurs) || versions.some((name) => makerOf(id, name) === undefined);
 }

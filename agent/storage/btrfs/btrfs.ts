@@ -8,6 +8,7 @@ import { requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
+import { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
 import { BtrfsSnapshots } from "./btrfs-snapshots.ts";
@@ -20,6 +21,7 @@ export class BtrfsStorage implements StorageDriver {
   readonly name: string;
   readonly replication: BtrfsReplication;
   readonly branches: BtrfsKept;
+  readonly incoming: BtrfsIncoming;
   readonly snapshots: BtrfsSnapshots;
   readonly #btrfs: BtrfsCli;
   readonly #path: string;
@@ -28,6 +30,7 @@ export class BtrfsStorage implements StorageDriver {
     this.name = config.name;
     this.#path = checkedPath(config.name, config.path);
     this.#btrfs = new BtrfsCli(host);
+    this.incoming = new BtrfsIncoming(this.#btrfs, this.#path);
     this.branches = new BtrfsKept(this.#btrfs, this.#path);
     this.snapshots = new BtrfsSnapshots(this.#btrfs, this.#path, this.branches);
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
@@ -111,7 +114,7 @@ export class BtrfsStorage implements StorageDriver {
       ids.map(async (id) => {
         const record = await this.#volume(id).read();
         if (record === undefined) return { id, exists: false, versions: [] };
-        const { next: _next, endedLive: _ended, stamp, ...said } = record;
+        const { next: _next, endedLive: _ended, incomingFrom: _from, stamp, ...said } = record;
         const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
         return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
       }),

@@ -22,6 +22,7 @@ import {
 } from "./zfs-cli.ts";
 import { blockFormat, fileFormat, fillZvol } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
+import { ZfsIncoming } from "./zfs-incoming.ts";
 import { ZfsKept } from "./zfs-kept.ts";
 import { ZfsKeys } from "./zfs-keys.ts";
 import { markCommands } from "./zfs-marks.ts";
@@ -46,6 +47,7 @@ export class ZfsStorage implements StorageDriver {
   readonly name: string;
   readonly replication: ReplicationStorage;
   readonly branches: KeptBranches;
+  readonly incoming: ZfsIncoming;
   readonly snapshots: ZfsSnapshots;
   readonly #host: Host;
   readonly #zfs: ZfsCli;
@@ -77,6 +79,7 @@ export class ZfsStorage implements StorageDriver {
     };
     const branches = new ZfsBranches(this.#parts);
     this.#branches = branches;
+    this.incoming = new ZfsIncoming(this.#parts, branches, (id, guest) => this.#activate(id, guest, true));
     this.branches = new ZfsKept(this.#parts, branches);
     this.snapshots = new ZfsSnapshots(this.#parts);
     this.replication = new ZfsReplication(this.#parts, branches);
@@ -144,7 +147,12 @@ export class ZfsStorage implements StorageDriver {
     if (properties !== undefined) requireOwner(dataset, properties, guest);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
+  activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
+    return this.#activate(id, guest, false);
+  }
+
+  /** @param keepsIncoming what a live migration has written to the copy is the guest's data */
+  async #activate(id: VolumeId, guest: string | undefined, keepsIncoming: boolean): Promise<ActiveVolume> {
     const dataset = this.#of(id);
     const known = await this.#zfs.properties([dataset]);
     const properties = known.get(dataset);
@@ -156,6 +164,8 @@ export class ZfsStorage implements StorageDriver {
       );
     }
     const whose = requireOwner(dataset, properties, guest);
+    const wasWritable = replicaOf(properties) !== undefined && properties.get("readonly")?.value === "off";
+    if (wasWritable && !keepsIncoming && (await this.incoming.setAsideUnsettled(id))) return this.activate(id, guest);
     // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set it.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requireNothingOfItsOwn(dataset, known);

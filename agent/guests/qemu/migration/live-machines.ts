@@ -1,0 +1,139 @@
+import type { Clock } from "../../../../lib/clock.ts";
+import type { Host } from "../../../host/index.ts";
+import type { VolumeId, VolumeRef } from "../../../storage/index.ts";
+import type { GuestKey, GuestProcess, GuestStatus, LetGo } from "../../driver.ts";
+import type { LaunchOptions } from "../launch.ts";
+import { markMigration, migrationEnd } from "../migration-marks.ts";
+import { type Machine, machineProcess } from "../shape.ts";
+import type { SnapshotHolds } from "../snapshot-holds.ts";
+import { readStarted } from "../started.ts";
+import { holdMirrors } from "./mirrors.ts";
+import { MigrationMonitor } from "./monitor.ts";
+import { describeRunning, diskNodes, type RunningMachine } from "./running.ts";
+import { MigrationSource, requireRunning, undoMigration } from "./source.ts";
+import { MigrationTarget } from "./target.ts";
+
+export interface LiveMachinesParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly holds: SnapshotHolds;
+  readonly start: (guest: Machine, options: LaunchOptions) => Promise<void>;
+  readonly stop: (guest: GuestProcess) => Promise<void>;
+  readonly state: (guest: GuestProcess) => Promise<GuestStatus>;
+}
+
+/** The volumes of a machine that are not shared. */
+export interface Carried {
+  /** A replication run takes them to the target. Then only what was written since is sent. */
+  readonly copied: readonly VolumeRef[];
+  /** They have no copies, and are sent to an empty disk. */
+  readonly whole: readonly VolumeRef[];
+}
+
+/** QEMU's part of live migrations, at both ends. It does not know whether a machine may run: its caller decides that. */
+export class LiveMachines {
+  readonly #parts: LiveMachinesParts;
+
+  constructor(parts: LiveMachinesParts) {
+    this.#parts = parts;
+  }
+
+  /** @throws QuorateError LiveUnavailable */
+  async describe(key: GuestKey): Promise<RunningMachine> {
+    const { host, clock, holds } = this.#parts;
+    using qmp = await MigrationMonitor.connect(host, clock, key);
+    await holds.afterHolds(key, () => requireRunning(qmp));
+    return await describeRunning(qmp, await readStarted(host, key));
+  }
+
+  /**
+   * Notes all writes from now on. Snapshots are taken after this. Call `abort` after any failure.
+   * @param carried says which of the machine's volumes travel
+   */
+  async begin(
+    key: GuestKey,
+    carried: (machine: RunningMachine) => Carried,
+    signal: AbortSignal,
+  ): Promise<MigrationSource> {
+    const { host, clock, holds } = this.#parts;
+    const qmp = await MigrationMonitor.connect(host, clock, key);
+    try {
+      await holds.afterHolds(key, () => requireRunning(qmp));
+      await undoMigration(qmp, false);
+      const machine = await describeRunning(qmp, await readStarted(host, key));
+      const { copied, whole } = carried(machine);
+      const disks = { held: diskNodes(machine, copied), whole: diskNodes(machine, whole) };
+      await holdMirrors(qmp, disks.held, signal);
+      return new MigrationSource(host, clock, qmp, machine, disks);
+    } catch (error) {
+      qmp[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  /** See `SnapshotHolds.holdWrites`. */
+  holdWrites(key: GuestKey): Promise<LetGo> {
+    return this.#parts.holds.holdWrites(key);
+  }
+
+  /** From now on, nothing but `abort` lets the machine go on here. */
+  async reserve(key: GuestKey): Promise<void> {
+    await this.#parts.holds.afterHolds(key, () => markMigration(this.#parts.host, key, "Source"));
+  }
+
+  /** The machine goes on here. Never call it after the hand-over. Dispose of its `MigrationSource` first. */
+  async abort(key: GuestKey): Promise<void> {
+    const { host, clock } = this.#parts;
+    const end = await migrationEnd(host, key);
+    if (end === "Target") return;
+    if (!(await this.#isStopped(key))) {
+      using qmp = await MigrationMonitor.connect(host, clock, key);
+      await undoMigration(qmp, end === "Source");
+    }
+    await markMigration(host, key);
+  }
+
+  /** Ends the machine that was handed over. Does nothing if it has been started anew since. @param then runs when it has ended */
+  async finish(key: GuestKey, then: () => Promise<void>): Promise<void> {
+    const { host, stop } = this.#parts;
+    if ((await migrationEnd(host, key)) !== "Source") return;
+    await stop(machineProcess(key));
+    await then();
+    await markMigration(host, key);
+  }
+
+  /** Starts a machine that waits for the state of this one. Call `discard` after any failure. @param local see `MigrationTarget.listen` */
+  async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
+    const { host, clock, start } = this.#parts;
+    await start(machine.definition, { ...options, replica: machine });
+    const target = new MigrationTarget(host, await MigrationMonitor.connect(host, clock, machine.definition), machine);
+    await target.listen(local).catch((error: unknown) => {
+      target[Symbol.dispose]();
+      throw error;
+    });
+    return target;
+  }
+
+  /** Lets the received machine run. Does nothing for any other. @param target if this agent has it still. It is disposed of */
+  async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
+    const { host, clock } = this.#parts;
+    if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;
+    using qmp = target?.qmp ?? (await MigrationMonitor.connect(host, clock, key));
+    // One that has panicked meanwhile is left to the handling of faults.
+    if (["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
+    await Promise.all([qmp.announce(), markMigration(host, key)]);
+  }
+
+  /** Ends a machine that has not been resumed. @returns false if another one runs here */
+  async discard(key: GuestKey): Promise<boolean> {
+    const { host, stop } = this.#parts;
+    if ((await migrationEnd(host, key)) !== "Target") return this.#isStopped(key);
+    await stop(machineProcess(key));
+    await markMigration(host, key);
+    return true;
+  }
+
+  async #isStopped(key: GuestKey): Promise<boolean> {
+    return (await this.#parts.state(machineProcess(key))).state === "Stopped";
+  }
+}

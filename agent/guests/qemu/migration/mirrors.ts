@@ -1,0 +1,149 @@
+/**
+ * Held mirrors. A mirror job onto a placeholder is paused before the snapshot, and its bitmap notes what the guest writes. When the snapshot is on
+ * the target, the placeholder is swapped for NBD, and the job sends only that. Unlike a backup job, it never makes the guest wait for the link.
+ */
+import { QuorateError } from "../../../../lib/errors.ts";
+import type { MigrationMonitor } from "./monitor.ts";
+import type { DiskNode } from "./running.ts";
+
+/** With 64 KiB, scattered writes cost ten times as much. The bitmap takes 32 MiB for each TiB. */
+const GRANULARITY = 4096;
+const PREFIX = "move-";
+/** In the order in which they can be deleted. */
+const NODES = ["out", "link", "null"] as const;
+
+interface Job {
+  readonly id: string;
+  readonly status: string;
+  readonly error?: string;
+  readonly "current-progress": number;
+  readonly "total-progress": number;
+}
+
+interface BlockNode {
+  readonly "node-name": string;
+  readonly "dirty-bitmaps"?: readonly { readonly name?: string; readonly count: number }[];
+}
+
+const named = (role: (typeof NODES)[number] | "job", node: string) => `${PREFIX}${role}-${node}`;
+const out = (node: string, file: string) => ({
+  driver: "raw",
+  "node-name": named("out", node),
+  file,
+  discard: "unmap",
+});
+
+export async function holdMirrors(
+  qmp: MigrationMonitor,
+  disks: readonly DiskNode[],
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { node, size } of disks) {
+    await qmp.run("blockdev-add", { driver: "null-co", "node-name": named("null", node), size });
+    await startMirror(qmp, node, named("null", node), "none");
+  }
+  await qmp.until(() => allAre(qmp, "ready"), signal);
+  for (const { node } of disks) await qmp.run("job-pause", { id: named("job", node) });
+  await qmp.until(() => allAre(qmp, "standby"), signal);
+}
+
+async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync: "none" | "full"): Promise<void> {
+  await qmp.run("blockdev-add", out(node, to));
+  await qmp.run("blockdev-mirror", {
+    ...{ "job-id": named("job", node), device: node, target: named("out", node) },
+    ...{ sync, granularity: GRANULARITY, "auto-dismiss": false },
+  });
+}
+
+export async function allAre(qmp: MigrationMonitor, status: "ready" | "standby"): Promise<boolean> {
+  return (await soundJobs(qmp)).every((job) => job.status === status);
+}
+
+/**
+ * @param socket in the machine's folder. It leads to the target's NBD server
+ * @param isHeld false: the disk has no mirror yet, and all of it is sent
+ */
+export async function connectMirror(
+  qmp: MigrationMonitor,
+  node: string,
+  socket: string,
+  isHeld: boolean,
+): Promise<void> {
+  const link = named("link", node);
+  const server = { type: "unix", path: socket };
+  await qmp.run("blockdev-add", { driver: "nbd", "node-name": link, server, export: node, discard: "unmap" });
+  if (!isHeld) return startMirror(qmp, node, link, "full");
+  await qmp.run("blockdev-reopen", { options: [out(node, link)] });
+  await qmp.run("blockdev-del", { "node-name": named("null", node) });
+  await qmp.run("job-resume", { id: named("job", node) });
+}
+
+/** A job is "ready" from its start. Its bitmap omits what is under way, and its progress is old after a pause. */
+export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
+  const jobs = await soundJobs(qmp);
+  if (jobs.length === 0) return 0;
+  const bitmaps = (await nodes(qmp)).flatMap((node) => node["dirty-bitmaps"] ?? []);
+  const dirty = bitmaps.reduce((sum, { name, count }) => sum + (name === undefined ? count : 0), 0);
+  return Math.max(dirty, ...jobs.map((job) => job["total-progress"] - job["current-progress"]));
+}
+
+/** Sends the rest while the guest stands still. Afterwards it is on the target's stable storage: closing a link flushes it. */
+export async function finishMirrors(
+  qmp: MigrationMonitor,
+  disks: readonly DiskNode[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (disks.length === 0) return;
+  await soundJobs(qmp);
+  // Without `force`, this completes a ready mirror. `job-cancel` would drop the rest.
+  await Promise.all(disks.map(({ node }) => qmp.run("block-job-cancel", { device: named("job", node) })));
+  await qmp.until(async () => {
+    const jobs = await ownJobs(qmp);
+    const failed = jobs.find(({ error }) => error !== undefined);
+    if (failed !== undefined || jobs.length !== disks.length) throw mirrorFailed(failed);
+    return jobs.every(({ status }) => status === "concluded");
+  }, signal);
+  await Promise.all(
+    disks.flatMap(({ node }) => [
+      qmp.run("job-dismiss", { id: named("job", node) }),
+      qmp.run("blockdev-del", { "node-name": named("out", node) }),
+      qmp.run("blockdev-del", { "node-name": named("link", node) }),
+    ]),
+  );
+}
+
+/** Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be cancelled. */
+export async function dropMirrors(qmp: MigrationMonitor, signal: AbortSignal): Promise<void> {
+  // A job may end by itself meanwhile.
+  for (const { id } of await ownJobs(qmp))
+    await qmp.run("block-job-cancel", { device: id, force: true }).catch(() => {});
+  await qmp.until(async () => (await ownJobs(qmp)).every(({ status }) => status === "concluded"), signal);
+  for (const { id } of await ownJobs(qmp)) await qmp.run("job-dismiss", { id });
+  const names = (await nodes(qmp)).map((node) => node["node-name"]);
+  for (const role of NODES)
+    for (const name of names.filter((each) => each.startsWith(named(role, ""))))
+      await qmp.run("blockdev-del", { "node-name": name });
+}
+
+async function ownJobs(qmp: MigrationMonitor): Promise<Job[]> {
+  return (await qmp.run<Job[]>("query-jobs")).filter(({ id }) => id.startsWith(PREFIX));
+}
+
+async function soundJobs(qmp: MigrationMonitor): Promise<Job[]> {
+  const jobs = await ownJobs(qmp);
+  const ended = jobs.find(({ status }) => status === "concluded");
+  if (ended !== undefined) throw mirrorFailed(ended);
+  return jobs;
+}
+
+function nodes(qmp: MigrationMonitor): Promise<BlockNode[]> {
+  return qmp.run("query-named-block-nodes", { flat: true });
+}
+
+function mirrorFailed(job: Job | undefined): QuorateError {
+  const why = job?.error ?? "its job was ended";
+  return new QuorateError(
+    "StreamBroken",
+    `a disk could not be copied: ${why}; check the link and the target's storage`,
+  );
+}

@@ -1,0 +1,148 @@
+import type { Socket } from "node:net";
+import type { Clock } from "../../../../lib/clock.ts";
+import { QuorateError } from "../../../../lib/errors.ts";
+import { acceptNoFollow, type Host } from "../../../host/index.ts";
+import { runtimeFolder } from "../../names.ts";
+import { limitWrites } from "../write-limits.ts";
+import { allAre, bytesLeft, connectMirror, dropMirrors, finishMirrors } from "./mirrors.ts";
+import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
+import type { DiskNode, RunningMachine } from "./running.ts";
+import { type Course, DIVERGES_MS, firstCourse, memoryDowntimeMs, STALL_MS, steer } from "./steering.ts";
+
+/** The relay has the limit of bandwidth: QEMU ignores one for a mirror that is ready. */
+const UNLIMITED = 2 ** 40;
+const CLEAN_UP_MS = 60_000;
+
+/** The way to the target's QEMU. */
+export interface Relay {
+  /** @param stream `memory`, or the node of a disk. @returns what takes the socket of the source's QEMU */
+  open(stream: string): Promise<(socket: Socket) => void>;
+  sentBytes(): number;
+}
+
+export interface CopyOptions {
+  readonly relay: Relay;
+  readonly downtimeMs: number;
+  readonly onProgress: (phase: "Disks" | "Memory", remainingBytes: number) => void;
+  /** The guest stands still from now on. */
+  readonly onStop: () => void;
+  readonly signal: AbortSignal;
+}
+
+/** See `Carried`. */
+type Disks = Readonly<Record<"held" | "whole", readonly DiskNode[]>>;
+
+/** A running machine whose writes are being noted. */
+export class MigrationSource implements Disposable {
+  readonly machine: RunningMachine;
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #qmp: MigrationMonitor;
+  readonly #disks: Disks;
+  #course: Course | undefined;
+
+  constructor(host: Host, clock: Clock, qmp: MigrationMonitor, machine: RunningMachine, disks: Disks) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#qmp = qmp;
+    this.machine = machine;
+    this.#disks = disks;
+  }
+
+  /** Resolves when the machine stands still, and has sent everything. */
+  async copy(options: CopyOptions): Promise<void> {
+    const { relay, downtimeMs, onStop, signal } = options;
+    const qmp = this.#qmp;
+    const { held, whole } = this.#disks;
+    const disks = [...held, ...whole];
+    for (const disk of disks)
+      await this.#through(relay, disk.node, (socket) => connectMirror(qmp, disk.node, socket, held.includes(disk)));
+    const { memoryBytes } = this.machine;
+    await qmp.until(async () => (await this.#steer("Disks", memoryBytes, options)) && allAre(qmp, "ready"), signal);
+
+    await requireRunning(qmp);
+    qmp.onEvent = ({ event }) => event === "STOP" && onStop();
+    await qmp.enable("events", "pause-before-switchover", "auto-converge");
+    let limit = memoryDowntimeMs(downtimeMs, 0);
+    await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
+    await this.#through(relay, "memory", (socket) => qmp.run("migrate", { uri: `unix:${socket}` }));
+    await qmp.until(async () => {
+      const { status, ram } = await this.#migration();
+      if (status === "pre-switchover") return true;
+      const before = limit;
+      limit = memoryDowntimeMs(downtimeMs, ram?.["dirty-sync-count"] ?? 0);
+      if (limit !== before) await qmp.run("migrate-set-parameters", { "downtime-limit": limit });
+      await this.#steer("Memory", ram?.remaining ?? memoryBytes, options);
+      return false;
+    }, signal);
+
+    await finishMirrors(qmp, disks, signal);
+    await qmp.run("migrate-continue", { state: "pre-switchover" });
+    await qmp.until(async () => (await this.#migration()).status === "completed", signal);
+  }
+
+  [Symbol.dispose](): void {
+    this.#qmp[Symbol.dispose]();
+  }
+
+  /** The target's end is opened first: QEMU stands still during the handshake of NBD. */
+  async #through(relay: Relay, stream: string, connect: (socket: string) => Promise<unknown>): Promise<void> {
+    const folder = this.#host.path(runtimeFolder(this.machine.definition));
+    await acceptNoFollow(folder, connect, await relay.open(stream));
+  }
+
+  /** @returns whether the disks are close enough for the switch-over */
+  async #steer(phase: "Disks" | "Memory", memoryBytesLeft: number, options: CopyOptions): Promise<boolean> {
+    const diskBytesLeft = await bytesLeft(this.#qmp);
+    const now = { atMs: this.#clock.elapsedMs(), sentBytes: options.relay.sentBytes(), diskBytesLeft, memoryBytesLeft };
+    const before = this.#course ?? firstCourse(now);
+    const course = steer(before, now, options.downtimeMs / 4);
+    this.#course = course;
+    if (course.failure === "Stalled")
+      throw new QuorateError(
+        "Stalled",
+        `nothing reached the target for ${STALL_MS / 1000} s; check the migration network`,
+      );
+    if (course.failure === "NotConverging")
+      throw new QuorateError(
+        "NotConverging",
+        `for ${DIVERGES_MS / 1000} s the guest changed its data faster than they were sent; allow more bandwidth or downtime`,
+      );
+    if (course.writeLimit !== before.writeLimit) await limitWrites(this.#qmp.run, course.writeLimit);
+    options.onProgress(phase, diskBytesLeft + memoryBytesLeft);
+    return course.disksAreClose;
+  }
+
+  async #migration(): Promise<MigrationInfo> {
+    const info = await this.#qmp.run<MigrationInfo>("query-migrate");
+    if (info.status !== "failed" && info.status !== "cancelled") return info;
+    throw new QuorateError("StreamBroken", `the memory could not be copied: ${info["error-desc"] ?? info.status}`);
+  }
+}
+
+/** The target would run a machine that a person or a fault has paused. */
+export async function requireRunning(qmp: MigrationMonitor): Promise<void> {
+  const state = await qmp.runState();
+  if (state !== "running")
+    throw new QuorateError(
+      "LiveUnavailable",
+      `the machine is not running (${state}); resume it, or move it with a restart`,
+    );
+}
+
+/** Ends whatever a migration does to the machine. @param resumes it goes on if the migration has stopped it */
+export async function undoMigration(qmp: MigrationMonitor, resumes: boolean): Promise<void> {
+  const signal = AbortSignal.timeout(CLEAN_UP_MS);
+  await qmp.run("migrate_cancel");
+  await qmp.until(async () => {
+    const { status = "none" } = await qmp.run<MigrationInfo>("query-migrate");
+    return ["none", "cancelled", "failed", "completed"].includes(status) && (await qmp.runState()) !== "finish-migrate";
+  }, signal);
+  if (resumes) {
+    if ((await qmp.runState()) === "postmigrate") await qmp.run("cont");
+    // The target's QEMU may have announced the guest already.
+    await qmp.announce();
+  }
+  await limitWrites(qmp.run, 0);
+  await dropMirrors(qmp, signal);
+}

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DIVERGES_MS, firstCourse, STALL_MS, steer } from "./steering.ts";
+
+const MIB = 1024 * 1024;
+
+/** A link of this rate, and a guest that writes as fast as it may. @returns the course at the end, and how long it took */
+function play({ link, writes, backlog, memory = 0, heedsLimit = true }) {
+  let now = { atMs: 0, sentBytes: 0, diskBytesLeft: backlog, memoryBytesLeft: memory };
+  let course = firstCourse(now);
+  while (course.failure === undefined && !course.disksAreClose) {
+    const written = Math.min(writes, (heedsLimit && course.writeLimit) || Infinity) / 10;
+    const sent = Math.min(link / 10, now.diskBytesLeft + written);
+    now = {
+      ...now,
+      atMs: now.atMs + 100,
+      sentBytes: now.sentBytes + sent,
+      diskBytesLeft: now.diskBytesLeft + written - sent,
+    };
+    course = steer(course, now, 25);
+  }
+  return { ...course, ms: now.atMs };
+}
+
+test("a guest that the link keeps up with is not slowed down", () => {
+  const { writeLimit, failure } = play({ link: 10 * MIB, writes: 5 * MIB, backlog: 200 * MIB });
+  assert.deepEqual([writeLimit, failure], [0, undefined]);
+});
+
+test("one that outruns the link gets half of its rate, and arrives", () => {
+  const { writeLimit, failure } = play({ link: 10 * MIB, writes: 50 * MIB, backlog: 200 * MIB });
+  assert.deepEqual([writeLimit, failure], [5 * MIB, undefined]);
+});
+
+test("a link that carries nothing ends the move", () => {
+  const { failure, ms } = play({ link: 0, writes: MIB, backlog: MIB });
+  assert.deepEqual([failure, ms], ["Stalled", STALL_MS]);
+});
+
+test("so does a backlog that no limit brings down", () => {
+  const { failure, ms } = play({ link: MIB, writes: 2 * MIB, backlog: MIB, heedsLimit: false });
+  assert.deepEqual([failure, ms], ["NotConverging", DIVERGES_MS]);
+});

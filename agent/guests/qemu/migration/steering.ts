@@ -1,0 +1,73 @@
+/** Decides from the progress of a migration when to switch over, to slow the guest down, or to give up. Pure. */
+
+/** Nothing has moved for this long, though something is left. */
+export const STALL_MS = 30_000;
+/** What is left has not become less for this long, though the guest was slowed down. */
+export const DIVERGES_MS = 300_000;
+/** The disks have this long to catch up, before the guest's writes are limited further. */
+const CATCH_UP_MS = 2_000;
+const RATE_WINDOW_MS = 1_000;
+const QUICK_PASSES = 3;
+const LITTLE_BYTES = 256 * 1024;
+const LOWEST_WRITE_LIMIT = 16 * 1024;
+
+export interface Sample {
+  readonly atMs: number;
+  /** Of disks and memory, so far. */
+  readonly sentBytes: number;
+  readonly diskBytesLeft: number;
+  readonly memoryBytesLeft: number;
+}
+
+export interface Course {
+  readonly bytesPerSecond: number;
+  /** The rest of the disks fits into their share of the downtime. */
+  readonly disksAreClose: boolean;
+  /** For the guest's writes, in bytes per second. 0: none. */
+  readonly writeLimit: number;
+  readonly failure?: "Stalled" | "NotConverging" | undefined;
+  readonly rateFrom: Sample;
+  readonly lastMoved: Sample;
+  /** When the least was left. */
+  readonly best: Sample;
+  /** Since when the disks are behind without a step against it. */
+  readonly behindFrom: Sample;
+}
+
+export function firstCourse(sample: Sample): Course {
+  const since = { rateFrom: sample, lastMoved: sample, best: sample, behindFrom: sample };
+  return { bytesPerSecond: 0, disksAreClose: false, writeLimit: 0, ...since };
+}
+
+/** @param diskDowntimeMs how long the rest of the disks may take */
+export function steer(before: Course, now: Sample, diskDowntimeMs: number): Course {
+  const left = (sample: Sample) => sample.diskBytesLeft + sample.memoryBytesLeft;
+  const rateSince = ({ atMs, sentBytes }: Sample) =>
+    ((now.sentBytes - sentBytes) * 1000) / Math.max(1, now.atMs - atMs);
+  const isWindowFull = now.atMs - before.rateFrom.atMs >= RATE_WINDOW_MS;
+  const bytesPerSecond = isWindowFull ? rateSince(before.rateFrom) : before.bytesPerSecond;
+  const disksAreClose = now.diskBytesLeft <= Math.max(LITTLE_BYTES, (bytesPerSecond * diskDowntimeMs) / 1000);
+  const isDue = !disksAreClose && now.atMs - before.behindFrom.atMs >= CATCH_UP_MS;
+  // A backlog that shrinks by less than a quarter of what is sent would take too long.
+  const gained = before.behindFrom.diskBytesLeft - now.diskBytesLeft;
+  const isOutrun = isDue && gained < (now.sentBytes - before.behindFrom.sentBytes) / 4;
+  const lower = Math.max(LOWEST_WRITE_LIMIT, (before.writeLimit || rateSince(before.behindFrom)) / 2);
+  const lastMoved = now.sentBytes > before.lastMoved.sentBytes ? now : before.lastMoved;
+  const best = left(now) < left(before.best) ? now : before.best;
+  const diverges = now.atMs - best.atMs >= DIVERGES_MS ? "NotConverging" : undefined;
+  return {
+    ...{ bytesPerSecond, disksAreClose, lastMoved, best },
+    writeLimit: isOutrun ? lower : before.writeLimit,
+    failure: now.atMs - lastMoved.atMs >= STALL_MS ? "Stalled" : diverges,
+    rateFrom: isWindowFull ? now : before.rateFrom,
+    behindFrom: disksAreClose || isDue ? now : before.behindFrom,
+  };
+}
+
+/**
+ * How long the rest of the memory may take. QEMU uses up what it is given, so the first passes get little. Half of the downtime is for the disks and
+ * the handover.
+ */
+export function memoryDowntimeMs(downtimeMs: number, passes: number): number {
+  return Math.ceil(passes <= QUICK_PASSES ? downtimeMs / 10 : downtimeMs / 2);
+}

@@ -1,0 +1,38 @@
+/** Limits on what a machine writes to its disks. Its processors and its network go on. */
+import type { Clock } from "../../../lib/clock.ts";
+
+export type Qmp = (command: string, args?: Readonly<Record<string, unknown>>) => Promise<unknown>;
+
+const GROUP = "quorate-writes";
+const FIRST_WRITE_MS = 250;
+const POLL_MS = 20;
+
+/** For all volumes together. 0 lifts the limit. */
+export async function limitWrites(qmp: Qmp, bytesPerSecond: number): Promise<void> {
+  const blocks = (await qmp("query-block")) as { qdev?: string; inserted?: { group?: string } }[];
+  const none = { bps: 0, bps_rd: 0, iops: 0, iops_rd: 0, iops_wr: 0 };
+  for (const { qdev: id, inserted } of blocks)
+    if (bytesPerSecond === 0 ? inserted?.group === GROUP : id?.includes("volume-"))
+      await qmp("block_set_io_throttle", { id, group: GROUP, ...none, bps_wr: Math.ceil(bytesPerSecond) });
+}
+
+/**
+ * Makes writes wait. QEMU lets the first one pass any limit, so that one is awaited for a moment.
+ * @returns see `completedWrites`
+ */
+export async function stallWrites(qmp: Qmp, clock: Clock): Promise<number> {
+  await limitWrites(qmp, 1);
+  const [first, until] = [await completedWrites(qmp), clock.elapsedMs() + FIRST_WRITE_MS];
+  for (let before = first; ; ) {
+    await clock.sleep(POLL_MS);
+    const now = await completedWrites(qmp);
+    if ((now !== first && now === before) || clock.elapsedMs() >= until) return now;
+    before = now;
+  }
+}
+
+/** How many writes the guest was told are done. Snapshots between two equal counts show one moment, as after a power cut. */
+export async function completedWrites(qmp: Qmp): Promise<number> {
+  const disks = (await qmp("query-blockstats")) as { stats: { wr_operations: number } }[];
+  return disks.reduce((sum, { stats }) => sum + stats.wr_operations, 0);
+}

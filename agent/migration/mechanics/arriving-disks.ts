@@ -1,0 +1,76 @@
+/** The disks that a migration writes to on its target. A file lists them, so they are settled also after a reboot, and whatever became of the Guest. */
+import type { Guest } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { type Carried, type Disk, diskAt, guestId } from "../../guests/index.ts";
+import type { ActiveVolume, Stamp, VolumeRef, VolumeState } from "../../storage/index.ts";
+import { beginsEmpty, incomingOf, type LiveParts, type Setup, storageOf } from "./parts.ts";
+
+const FOLDER = "/var/lib/quorate/arriving";
+
+export class ArrivingDisks {
+  readonly #parts: LiveParts;
+  readonly #file: string;
+
+  constructor(parts: LiveParts, name: string) {
+    this.#parts = parts;
+    this.#file = `${FOLDER}/${guestId({ namespace: parts.namespace, name })}.json`;
+  }
+
+  /** @returns all disks of the machine, and which of its volumes are not shared */
+  async open(guest: Guest, { machine, versions }: Setup): Promise<{ disks: Disk[]; local: VolumeRef[] }> {
+    const parts = this.#parts;
+    const { uid, volumes } = machine.definition;
+    for (const ref of volumes) await storageOf(parts, ref).requireGuest(ref, uid);
+    const local = volumes.filter((ref) => !storageOf(parts, ref).shared);
+    const copied = local.filter(({ volume }) => Object.hasOwn(versions, volume));
+    const whole = local.filter((ref) => !copied.includes(ref));
+    const kept = whole.find((ref) => !beginsEmpty(guest, ref));
+    if (kept !== undefined)
+      throw new QuorateError("Aborted", `volume "${kept.volume}" has changed since the migration began; try again`);
+    await parts.host.writeFileAtomic(this.#file, JSON.stringify({ copied, whole } satisfies Carried), { mode: 0o600 });
+    const open = async (ref: (typeof volumes)[number]): Promise<ActiveVolume> => {
+      if (copied.includes(ref)) return incomingOf(parts, ref).open(ref, versions[ref.volume] ?? "");
+      const storage = storageOf(parts, ref);
+      if (whole.includes(ref)) {
+        const sizeBytes = machine.sizes[`volume/${ref.volume}`] ?? ref.sizeBytes;
+        await storage.destroy?.(ref);
+        await storage.ensureVolume(ref, { sizeBytes, ...(uid !== undefined && { guest: uid }) });
+      }
+      return storage.activate(ref, uid);
+    };
+    const disks: Disk[] = [];
+    for (const ref of volumes) disks.push(await diskAt(parts.host, ref.volume, await open(ref)));
+    return { disks, local };
+  }
+
+  /** They become this node's own, with all that was written to them. @param stampOf is given the copy */
+  keep(stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
+    return this.#settle(async ({ copied }) => {
+      for (const ref of copied) {
+        const [copy] = await storageOf(this.#parts, ref).inspect([ref]);
+        await incomingOf(this.#parts, ref).keep(ref, copy && stampOf(copy));
+      }
+    });
+  }
+
+  /** The copies are their snapshots again. */
+  drop(): Promise<void> {
+    return this.#settle(async ({ copied, whole }) => {
+      for (const ref of copied) await incomingOf(this.#parts, ref).drop(ref);
+      for (const ref of whole) await storageOf(this.#parts, ref).destroy?.(ref);
+    });
+  }
+
+  /** A guest that was started here has settled them itself. */
+  forget(): Promise<void> {
+    return this.#parts.host.removeFile(this.#file);
+  }
+
+  async #settle(work: (volumes: Carried) => Promise<void>): Promise<void> {
+    const text = await this.#parts.host.readFile(this.#file);
+    if (text === undefined) return;
+    await work(JSON.parse(String(text)) as Carried);
+    await this.forget();
+    await this.#parts.inventory.flush();
+  }
+}

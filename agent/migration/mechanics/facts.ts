@@ -1,0 +1,48 @@
+/** What the check of a target compares. */
+import { type Guest, volumesOf } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Needs, Offer } from "../types.ts";
+import { carriedVolumes, type LiveParts, storageOf } from "./parts.ts";
+
+/** A named CPU model stands for its features: each QEMU knows best whether its host can run one. */
+export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
+  const { namespace, drivers, machines } = parts;
+  const { name } = guest.metadata;
+  if (guest.spec.machine?.driver !== "QEMU") throw new QuorateError("LiveUnavailable", "it is no machine of QEMU");
+  const machine = await drivers.live.describe({ namespace, name });
+  const { hardware, networks = [] } = machine.definition.spec;
+  const { machineType = "", cpuModel = "host" } = hardware ?? {};
+  const { copied, whole } = carriedVolumes(parts, guest, machine);
+  const volumes = [...copied, ...whole].map(async (ref) => ({
+    ...{ name: ref.volume, storageName: ref.storage },
+    bytes: (await storageOf(parts, ref).incoming?.usedBytes(ref)) ?? 0,
+  }));
+  return {
+    volumes: await Promise.all(volumes),
+    ...{ machineType, qemuVersion: machine.version, accelerator: machine.accelerator },
+    cpuFeatures:
+      cpuModel === "host" ? await machines.cpuFeatures((await machines.require(name, {})).offer) : [cpuModel],
+    bridges: [...new Set(networks.map(({ bridge }) => bridge))],
+    memoryBytes: machine.memoryBytes,
+  };
+}
+
+export async function offerFor({ host, machines, storages }: LiveParts, guest: Guest): Promise<Offer> {
+  const { offer } = await machines.require(guest.metadata.name, guest.spec.machine ?? {});
+  const freeBytes: Record<string, number | null> = {};
+  const copies: string[] = [];
+  for (const name of new Set(volumesOf(guest).map(({ storageName }) => storageName))) {
+    const storage = storages.of(name);
+    if (storage === undefined || storage.shared) continue;
+    freeBytes[name] = (await storage.incoming?.freeBytes()) ?? null;
+    const refs = storages.localVolumes(guest).filter((ref) => ref.storage === name);
+    const states = refs.length === 0 ? [] : await storage.inspect(refs);
+    copies.push(...states.flatMap(({ exists, id }) => (exists ? id.volume : [])));
+  }
+  const [, availableKiB = 0] = /^MemAvailable:\s+(\d+) kB/m.exec(String(await host.readFile("/proc/meminfo"))) ?? [];
+  return {
+    ...{ machineTypes: offer.machineTypes, qemuVersion: offer.version, accelerator: offer.accelerator },
+    cpuFeatures: [...offer.cpuModels, ...(await machines.cpuFeatures(offer))],
+    ...{ bridges: offer.bridges ?? [], freeMemoryBytes: Number(availableKiB) * 1024, freeBytes, copies },
+  };
+}

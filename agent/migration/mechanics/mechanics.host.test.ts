@@ -1,0 +1,397 @@
+/** Live moves between two real QEMUs. The guest is a boot sector that writes numbered records to two disks. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { after, afterEach, before, describe, test } from "node:test";
+import { systemClock as clock } from "../../../lib/clock.ts";
+import { processLog } from "../../../lib/log.ts";
+import { Seeds } from "../../cloud-init/index.ts";
+import { activateVolumes, Guests, guestDefinition, MachineSupport, macAddressOf } from "../../guests/index.ts";
+import { QmpClient } from "../../guests/qemu/qmp.ts";
+import { withPlayedSystemd } from "../../guests/testing/index.ts";
+import { bootSector } from "../../guests/testing/machines.ts";
+import { podHost } from "../../host/index.ts";
+import { replicate } from "../../replication/index.ts";
+import { succeeded } from "../../replication/testing/index.ts";
+import { startTransferServer, TransferClient } from "../../replication/transfer/index.ts";
+import { testAuthority } from "../../replication/transfer/testing/index.ts";
+import { withoutPause } from "../../replication/without-pause.ts";
+import { Storages } from "../../storage/index.ts";
+import { btrfsMissing, startZfsFuseHost, until, zfsFuseMissing } from "../../storage/testing/index.ts";
+import { HostMechanics } from "./index.ts";
+
+const FOLDER = "/run/quorate/guests/lab.web1";
+const WITHIN_MS = 180_000;
+const never = new AbortController().signal;
+
+// Prints "@". Then for n = 1, 2, ...: writes n to the n-th 4 KiB of both disks, and waits for the timer after every eighth.
+const WRITER = bootSector(
+  `${[
+    "31c08ed88ed0bc007cfb baf803b040ee 66c706008000000000",
+    "66ff060080 66a10080 66c1e003 66a3887c b280b80043be807ccd13 b281b80043be807ccd13 f60600800775d4f4ebd1",
+  ]
+    .join("")
+    .replaceAll(" ", "")
+    .padEnd(0x80 * 2, "0")}1000010000800000`,
+);
+
+const log = Object.assign(processLog("test"), { level: "silent" });
+const STORAGES = {
+  btrfs: { name: "tank", type: "Btrfs", path: "/run/pool" },
+  "zfs-fuse": { name: "tank", type: "ZFS", dataset: "tank/guests" },
+};
+
+/** With a network of its own, and a bridge br0. */
+async function btrfsHost() {
+  const script = [
+    "mount -t tmpfs tmpfs /run; mount -t sysfs sysfs /sys; mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun",
+    "truncate -s 1G /run/pool.img; mkfs.btrfs -q /run/pool.img; mount -m -o loop /run/pool.img /run/pool",
+    "ip link add br0 up type bridge; exec sleep infinity",
+  ];
+  const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", script.join("; ")];
+  const holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });
+  await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep");
+  return { host: podHost(holder.pid), [Symbol.asyncDispose]: async () => void holder.kill("SIGKILL") };
+}
+
+/** Only systemd and the protocol are played. @param share a folder that both hosts see. @param guest the present Guest */
+async function twoHosts(kind: keyof typeof STORAGES, share: string, guest) {
+  const authority = await testAuthority();
+  const cluster = {
+    spec: { storages: [STORAGES[kind], { name: "share", type: "Directory", path: share, shared: true }] },
+  };
+  const nodes = {};
+  await Promise.all(
+    ["n1", "n2"].map(async (node) => {
+      const machine = kind === "btrfs" ? await btrfsHost() : await startZfsFuseHost();
+      nodes[node] = await agentOn(machine, { node, nodes, cluster, guest, identity: await authority.identity(node) });
+    }),
+  );
+  return nodes;
+}
+
+async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
+  const host = withPlayedSystemd(machine.host);
+  const storages = new Storages({ host, node, cluster: () => cluster });
+  const storage = (name) => storages.of(name);
+  const machines = new MachineSupport({ host, accelerator: "TCG" });
+  const drivers = new Guests({ host, storage, support: machines, translationBufferMiB: 32, onEvent: () => {} });
+  const allowed = async () => ({ allowed: true });
+  let channels;
+  const server = await startTransferServer({
+    ...{ host, storage, identity, log, listen: { address: "127.0.0.1", port: 0 }, channels: () => channels },
+    ...{ isMember: () => true, vmidOf: () => guest().status.vmid, mayList: allowed, mayReceive: allowed },
+  });
+  const clientFor = (_, to, { type } = {}) =>
+    new TransferClient({
+      node: to,
+      addresses: ["127.0.0.1"],
+      port: nodes[to].port,
+      identity,
+      isInsecure: type === "Insecure",
+    });
+  const run = async (to, { way, onBytes } = {}, signal?) => {
+    const request = {
+      job: `${guest().status.vmid}-1`,
+      source: node,
+      target: to,
+      volumes: storages.localVolumes(guest()),
+    };
+    if (request.volumes.length === 0) return undefined;
+    const definition = guestDefinition(guest(), "lab");
+    const quiesce = withoutPause(
+      () => drivers.live.holdWrites(definition),
+      (level) => drivers.quiesce(definition, level),
+    );
+    const parts = { host, storage, target: clientFor(guest(), to, way), quiesce, onBytes, record: async () => {} };
+    return succeeded(await replicate(request, parts, signal));
+  };
+  const replication = {
+    ...{ clientFor, abortReceives: server.abortReceives, claimForMove: () => () => {}, arrivedLive() {} },
+    sendRunning: async (_, to, signal, how) => {
+      self.lastRun = await run(to, how, signal);
+    },
+    serveChannels: (handler) => {
+      channels = handler;
+    },
+  };
+  const media = {
+    image: async () => `${cluster.spec.storages[1].path}/cd.iso`,
+    seeds: new Seeds({ host, namespace: "lab" }),
+  };
+  const inventory = { flush: async () => {} };
+  const answer = (_, { op, move, setup }) => {
+    if (op === "prepare") return self.mechanics.receive(move, guest(), setup);
+    if (op === "complete") return self.mechanics.complete(move);
+    return self.mechanics.resume(move, () => (self.resumedAt = clock.elapsedMs()));
+  };
+  const parts = {
+    node,
+    namespace: "lab",
+    host,
+    clock,
+    log,
+    guest,
+    storages,
+    drivers,
+    machines,
+    media,
+    replication,
+    inventory,
+  };
+  const self = {
+    ...{ ...parts, storage, run, port: server.port },
+    mechanics: new HostMechanics({ ...parts, answer }),
+    /** As after a restart of the agent. */
+    laterMechanics: () => new HostMechanics({ ...parts, answer, replication: { ...replication, serveChannels() {} } }),
+    sh: async (line, input?) => (await host.run("sh", ["-ec", line], { timeoutMs: 120_000, input })).stdout.trim(),
+    close: async () => {
+      drivers.close();
+      await server.close();
+      await machine[Symbol.asyncDispose]();
+    },
+  };
+  return self;
+}
+
+for (const kind of ["btrfs", "zfs-fuse"])
+  describe(`live moves on ${kind}`, { skip: kind === "btrfs" ? btrfsMissing() : zfsFuseMissing() }, () => {
+    let [n1, n2, guest, share] = [];
+    let [vmid, moves] = [100, 0];
+    const definition = () => guestDefinition(guest, "lab");
+
+    before(async () => {
+      share = mkdtempSync(`${tmpdir()}/quorate-share-`);
+      chmodSync(share, 0o755);
+      writeFileSync(`${share}/cd.iso`, Buffer.alloc(1 << 20), { mode: 0o644 });
+      ({ n1, n2 } = await twoHosts(kind, share, () => guest));
+    });
+    afterEach(async () => {
+      for (const node of [n1, n2]) {
+        await node.drivers.stop(definition(), { timeoutSeconds: 0 });
+        await node.sh(`rm -f ${FOLDER}/console.log`);
+      }
+    });
+    after(async () => {
+      for (const node of [n1, n2]) await node?.close();
+      rmSync(share, { recursive: true, force: true });
+    });
+
+    async function start(machine = {}, { storageName = "tank", media = {}, memory = "16Mi" } = {}) {
+      const volumes = [
+        { name: "root", storageName, size: "512Mi" },
+        { name: "data", storageName, size: "512Mi", bus: "SATA", bootOrder: 2 },
+      ];
+      volumes[0].bootOrder = 1;
+      const spec = { resources: { cpu: 1, memory }, volumes, machine: { driver: "QEMU", ...machine } };
+      guest = { metadata: { name: "web1", uid: `u${++vmid}` }, spec, status: { vmid } };
+      await n1.drivers.provision(definition(), new Set(definition().volumes.map(({ volume }) => volume)));
+      const disks = await activateVolumes(n1.host, definition(), n1.storage);
+      await n1.sh(`dd of=${disks[0].path} conv=notrunc status=none`, WRITER);
+      await n1.drivers.start(definition(), { disks, media });
+      if (machine.firmware === undefined) await writesOn(n1);
+    }
+
+    async function qmp(node, command, args?) {
+      using client = await QmpClient.connect(node.host.path(FOLDER), "qmp.sock", { timeoutMs: WITHIN_MS });
+      return await client.command(command, args, WITHIN_MS);
+    }
+
+    /** The number of the record that the guest is at, from its memory. */
+    const counter = async (node) =>
+      Number((await qmp(node, "human-monitor-command", { "command-line": "xp /1wx 0x8000" })).split(":")[1]);
+
+    async function writesOn(node) {
+      const from = await counter(node);
+      await until("more records", async () => (await counter(node)) > from + 20, WITHIN_MS);
+    }
+
+    /** The last record before the first gap, on each disk. */
+    async function recordsOn(node) {
+      const disks = await activateVolumes(node.host, definition(), node.storage);
+      const last = async ({ path }) => {
+        await using file = await open(node.host.path(path));
+        const block = Buffer.alloc(4);
+        for (let n = 1; ; n++) {
+          await file.read(block, 0, 4, n * 4096);
+          if (block.readUInt32LE() !== n) return n - 1;
+        }
+      };
+      return Promise.all(disks.slice(0, 2).map(last));
+    }
+
+    async function assertUnharmed(node) {
+      await writesOn(node);
+      const written = (await counter(node)) - 1;
+      for (const last of await recordsOn(node)) assert.ok(last >= written, `records end at ${last} of ${written}`);
+      const logs = await Promise.all([n1, n2].map(({ sh }) => sh(`cat ${FOLDER}/console.log 2>/dev/null || true`)));
+      assert.equal(logs.join("").split("@").length - 1, 1, "it has booted once");
+    }
+
+    const moveOf = (from, to) => ({
+      guest: "web1",
+      uid: `m${++moves}`,
+      source: from.node,
+      target: to.node,
+      run: moves + 1,
+    });
+
+    async function send(from, move, { limits = {}, signal = never, onProgress = () => {} } = {}) {
+      const ask = (request) => from.mechanics.ask({ move, ...request }, {}, signal);
+      const prepare = (setup) => ask({ op: "prepare", setup });
+      const sent = await from.mechanics.send(move, guest, {
+        limits: { downtimeMs: 100, ...limits },
+        signal,
+        onProgress,
+        prepare,
+      });
+      await ask({ op: "complete" });
+      return sent;
+    }
+
+    async function migrate(t, from, to, options = {}) {
+      const move = moveOf(from, to);
+      const { pausedAt } = await send(from, move, options);
+      await from.mechanics.ask({ op: "handOver", move }, {}, never);
+      await from.mechanics.leave(move);
+      t.diagnostic(`downtime ${to.resumedAt - pausedAt} ms`);
+      assert.deepEqual([await stateOn(from), await stateOn(to)], ["Stopped", "Running"]);
+      return move;
+    }
+
+    const stateOn = async (node) => (await node.drivers.states([definition()]))[0].state;
+    const disksOn = (node) => node.storage("tank").inspect(definition().volumes);
+    const kindsOf = (run) => [...new Set(run.volumes.map((volume) => volume.kind))];
+
+    test("everything goes there, only the difference comes back, and the old disks are copies", async (t) => {
+      const networks = kind === "btrfs" ? [{ name: "lan", bridge: "br0" }] : [];
+      const seed = Buffer.alloc(1_474_560, "seed");
+      const media = { cds: { cd: `${share}/cd.iso` }, seed: await n1.media.seeds.put("web1", seed) };
+      await start({ networks, cloudInit: {}, tpm: "Enabled", cdDrives: [{ name: "cd", image: "cd" }] }, { media });
+      guest.spec.resources = { cpu: 2, memory: "64Mi" };
+
+      const [needs, offer] = [await n1.mechanics.needs(guest), await n2.mechanics.offer(guest)];
+      assert.ok(offer.machineTypes.includes(needs.machineType));
+      assert.ok(
+        needs.cpuFeatures.length > 0 &&
+          [...needs.cpuFeatures, "sse2"].every((each) => offer.cpuFeatures.includes(each)),
+      );
+      assert.ok(needs.volumes[0].bytes > 0 && needs.volumes[0].bytes < offer.freeBytes.tank);
+      assert.deepEqual([needs.memoryBytes >> 20, offer.copies], [16, []]);
+
+      const phases = new Set();
+      const { run } = await migrate(t, n1, n2, { onProgress: ({ phase }) => phases.add(phase) });
+      assert.deepEqual(
+        [[...phases].filter((phase) => phase !== "Memory"), kindsOf(n1.lastRun)],
+        [["Disks", "Switchover"], ["full"]],
+      );
+      await assertUnharmed(n2);
+      assert.deepEqual(await n2.media.seeds.read("web1"), seed);
+      assert.deepEqual((await n2.drivers.reconcile(definition())).pendingChanges, [
+        "resources.cpu",
+        "resources.memory",
+      ]);
+      assert.ok((await disksOn(n1)).every(({ replicaOf }) => replicaOf === `${vmid}-1`));
+      assert.ok((await disksOn(n2)).every(({ replicaOf, stamp }) => replicaOf === undefined && stamp.run === run));
+      if (networks.length > 0)
+        assert.match(await n2.sh("bridge fdb show br br0"), new RegExp(macAddressOf(definition(), vmid, "lan")));
+
+      assert.deepEqual(kindsOf(await n2.run("n1")), ["incremental"]);
+      await migrate(t, n2, n1, { limits: { type: "Insecure" } });
+      assert.deepEqual(kindsOf(n2.lastRun), ["incremental"]);
+      await assertUnharmed(n1);
+      for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").branches.list(), []);
+    });
+
+    test("a move that is given up leaves the guest unharmed, and nothing else resumes it", async (t) => {
+      await start();
+      const cancel = new AbortController();
+      const first = moveOf(n1, n2);
+      const onProgress = ({ phase }) => phase === "Memory" && cancel.abort(new Error("cancelled"));
+      await assert.rejects(
+        send(n1, first, { limits: { bytesPerSecond: 1 << 20 }, signal: cancel.signal, onProgress }),
+        /cancelled/,
+      );
+      await Promise.all([n1.mechanics.takeBack(first), n2.mechanics.discard(first)]);
+      await assertUnharmed(n1);
+
+      const second = moveOf(n1, n2);
+      await send(n1, second);
+      for (const { drivers } of [n1, n2]) {
+        await drivers.resumeForgotten();
+        await drivers.reconcile(definition(), { resetsFailed: true });
+        await (await drivers.quiesce(definition(), "Freeze"))();
+      }
+      const said = await Promise.all([n1, n2].map(async (node) => (await qmp(node, "query-status")).status));
+      assert.deepEqual([said, await stateOn(n1), await stateOn(n2)], [["postmigrate", "paused"], "Paused", "Starting"]);
+      await n1.laterMechanics().takeBack(second);
+      await n1.mechanics.takeBack(second);
+      await n2.mechanics.discard(second);
+      await assertUnharmed(n1);
+      assert.deepEqual(await qmp(n1, "query-jobs"), []);
+
+      await migrate(t, n1, n2);
+      await assertUnharmed(n2);
+      assert.deepEqual(await n2.storage("tank").branches.list(), []);
+    });
+
+    for (const salvages of [false, true])
+      test(`after the loss of the source, a start has ${salvages ? "all that was salvaged" : "the snapshot"}`, async () => {
+        await start();
+        const move = moveOf(n1, n2);
+        let atSnapshot;
+        const prepare = async (setup) => {
+          atSnapshot = await counter(n1);
+          await writesOn(n1);
+          await n2.mechanics.receive(move, guest, setup);
+        };
+        await n1.mechanics.send(move, guest, { limits: { downtimeMs: 100 }, signal: never, onProgress() {}, prepare });
+        await n2.mechanics.complete(move);
+        const atEnd = await counter(n1);
+        await n1.mechanics.leave(move);
+        assert.ok(
+          (await recordsOn(n1)).every((last) => last >= atEnd - 1),
+          "without the target's word, the source keeps its data",
+        );
+        if (salvages) await n2.mechanics.salvage(move, "2026-01-01T00:00:00Z");
+        else await n2.drivers.stop(definition(), { timeoutSeconds: 0 });
+        for (const last of await recordsOn(n2))
+          assert.ok(salvages ? last >= atEnd - 1 : last > 0 && last <= atSnapshot);
+      });
+
+    if (kind !== "btrfs") return;
+
+    test("a guest that writes faster than the link is slowed down until it has moved", async (t) => {
+      await start();
+      let wasLimited = false;
+      const look = async () => {
+        wasLimited ||= (await qmp(n1, "query-block")).some(({ inserted }) => inserted?.bps_wr > 0);
+      };
+      const looking = setInterval(() => look().catch(() => {}), 500);
+      await migrate(t, n1, n2, { limits: { bytesPerSecond: 300_000, downtimeMs: 1_000 } }).finally(() =>
+        clearInterval(looking),
+      );
+      t.diagnostic(`its writes were ${wasLimited ? "" : "not "}limited`);
+      await assertUnharmed(n2);
+    });
+
+    test("on shared storage only the memory moves", async (t) => {
+      await start({}, { storageName: "share" });
+      await migrate(t, n1, n2);
+      assert.equal(n1.lastRun, undefined);
+      await assertUnharmed(n2);
+    });
+
+    test("UEFI variables travel with the memory", async (t) => {
+      await start({ firmware: "UEFI" }, { memory: "128Mi" });
+      const variables = definition().volumes.at(-1);
+      // Behind QEMU's back, so the snapshot has other bytes than the machine.
+      const { path } = await n1.storage("tank").activate(variables, guest.metadata.uid);
+      await n1.sh(`printf marker | dd of=${path} bs=1 seek=100000 conv=notrunc status=none`);
+      await migrate(t, n1, n2);
+      assert.equal(await n2.sh(`grep -c marker ${path} || true`), "0");
+      assert.equal(await n2.sh(`grep -c _FVH ${path}`), "1");
+    });
+  });

@@ -1,0 +1,188 @@
+import type { Guest } from "../../../crds/index.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Channel } from "../../replication/index.ts";
+import { stampOfRun } from "../../storage/index.ts";
+import { Turns } from "../../turns.ts";
+import type { Limits, Mechanics, Move, Needs, Offer, Request, SendOptions } from "../types.ts";
+import { ArrivingDisks } from "./arriving-disks.ts";
+import { needsOf, offerFor } from "./facts.ts";
+import { incomingOf, knownGuest, type LiveParts, type Setup } from "./parts.ts";
+import { Receiver } from "./receiver.ts";
+import { Sender, wayOf } from "./sender.ts";
+
+export interface HostMechanicsOptions extends LiveParts {
+  /** Takes the requests of sources. @param from the node, by its certificate */
+  readonly answer: (from: string, request: unknown) => Promise<void>;
+}
+
+interface Sending {
+  readonly sender: Sender;
+  readonly settled: Promise<unknown>;
+  /** Stays open between requests, so that none in the pause waits for a handshake. */
+  idle?: Channel | undefined;
+  /** The target has said that it runs the guest. */
+  hasArrived?: true;
+}
+
+/** The live moves from and to this node. See `Mechanics` for each method. */
+export class HostMechanics implements Mechanics {
+  readonly #options: HostMechanicsOptions;
+  /** All by guest. */
+  readonly #sending = new Map<string, Sending>();
+  readonly #receivers = new Map<string, Receiver>();
+  readonly #turns = new Turns();
+
+  constructor(options: HostMechanicsOptions) {
+    this.#options = options;
+    options.replication.serveChannels(async (from, { migration, stream }) => {
+      if (stream === undefined) return (channel) => channel.answer((request) => options.answer(from, request));
+      const receiver = [...this.#receivers.values()].find(({ move }) => move.uid === migration && move.source === from);
+      if (receiver !== undefined) return receiver.stream(stream);
+      throw new QuorateError("Aborted", `${options.node} expects no migration ${migration} from ${from}`);
+    });
+  }
+
+  needs(guest: Guest): Promise<Needs> {
+    return needsOf(this.#options, guest);
+  }
+
+  offer(guest: Guest): Promise<Offer> {
+    return offerFor(this.#options, guest);
+  }
+
+  async ask(request: Request, limits: Pick<Limits, "network">, signal: AbortSignal): Promise<void> {
+    const { guest, uid, target } = request.move;
+    const sending = this.#sending.get(guest);
+    let channel = sending?.idle;
+    if (sending !== undefined) sending.idle = undefined;
+    if (channel === undefined) {
+      const client = await this.#options.replication.clientFor(knownGuest(this.#options, guest), target, wayOf(limits));
+      channel = await client.channel({ migration: uid }, signal);
+    }
+    const close = () => channel?.close();
+    signal.addEventListener("abort", close);
+    try {
+      signal.throwIfAborted();
+      await channel.ask(request);
+      if (request.op === "handOver" && sending !== undefined) sending.hasArrived = true;
+      if (sending !== undefined && sending === this.#sending.get(guest))
+        [sending.idle, channel] = [channel, sending.idle];
+    } finally {
+      signal.removeEventListener("abort", close);
+      close();
+    }
+  }
+
+  async send(move: Move, guest: Guest, options: SendOptions): Promise<{ pausedAt: number }> {
+    if (this.#sending.has(move.guest))
+      throw new QuorateError("Locked", `Guest "${move.guest}" is being migrated already`);
+    const sender = new Sender(this.#options, move, guest, options);
+    const sent = sender.send();
+    this.#sending.set(move.guest, { sender, settled: sent.catch(() => {}) });
+    return sent;
+  }
+
+  takeBack(move: Move): Promise<void> {
+    return this.#endSending(move, () => this.#options.drivers.live.abort(this.#key(move)));
+  }
+
+  /** The disks go back to the snapshot of the move only if the target is known to run the guest. Until then they may be needed for a failover. */
+  leave(move: Move): Promise<void> {
+    const { drivers, inventory, log } = this.#options;
+    const disks = async () => {
+      const sending = this.#sending.get(move.guest);
+      for (const ref of sending?.hasArrived ? sending.sender.copied : [])
+        try {
+          await incomingOf(this.#options, ref).leave(ref);
+        } catch (error) {
+          const why = classify(error).message;
+          log.warn({ guest: move.guest, volume: ref.volume }, `the old disk is no copy until the next run: ${why}`);
+        }
+    };
+    return this.#endSending(move, () => drivers.live.finish(this.#key(move), disks)).then(() => inventory.flush());
+  }
+
+  async receive(move: Move, guest: Guest, setup: unknown): Promise<void> {
+    const receiver = new Receiver(this.#options, move, guest);
+    this.#takeReceiver(move)?.close();
+    this.#receivers.set(move.guest, receiver);
+    await this.#turns.run(move.guest, async () => {
+      if (!(await this.#discard(move)))
+        throw new QuorateError("Locked", `Guest "${move.guest}" has a process on ${this.#options.node} already`);
+      await receiver.prepare(setup as Setup);
+    });
+  }
+
+  async complete(move: Move): Promise<void> {
+    const receiver = this.#receivers.get(move.guest);
+    if (receiver?.move.uid !== move.uid)
+      throw new QuorateError("Aborted", `no machine waits for migration ${move.uid} on ${this.#options.node}`);
+    await receiver.complete();
+  }
+
+  /** @param onRunning called when the downtime ends. The disks take longer */
+  resume(move: Move, onRunning?: () => void): Promise<void> {
+    const { drivers, clock, replication } = this.#options;
+    return this.#turns.run(move.guest, async () => {
+      const receiver = this.#takeReceiver(move);
+      await drivers.live.resume(this.#key(move), receiver?.takeTarget()).finally(() => receiver?.close());
+      onRunning?.();
+      replication.arrivedLive(move.guest);
+      const stamp = stampOfRun(move.run, clock.wallMs());
+      await this.#disks(move).keep(() => stamp);
+    });
+  }
+
+  async discard(move: Move): Promise<void> {
+    this.#takeReceiver(move)?.close();
+    await this.#turns.run(move.guest, () => this.#discard(move));
+  }
+
+  salvage(move: Move, dataTime: string): Promise<void> {
+    this.#takeReceiver(move)?.close();
+    return this.#turns.run(move.guest, async () => {
+      if (!(await this.#options.drivers.live.discard(this.#key(move)))) return this.#disks(move).forget();
+      await this.#disks(move).keep(({ versions }) => {
+        const last = versions.findLast(({ stamp }) => stamp !== undefined)?.stamp;
+        return last && { run: last.run, sequence: last.sequence + 1, dataTime };
+      });
+    });
+  }
+
+  /** @returns false if the guest runs here */
+  async #discard(move: Move): Promise<boolean> {
+    const { drivers, media } = this.#options;
+    if (!(await drivers.live.discard(this.#key(move)))) {
+      await this.#disks(move).forget();
+      return false;
+    }
+    await media.seeds.remove(move.guest);
+    await this.#disks(move).drop();
+    return true;
+  }
+
+  #disks({ guest }: Move): ArrivingDisks {
+    return new ArrivingDisks(this.#options, guest);
+  }
+
+  async #endSending({ guest }: Move, work: () => Promise<void>): Promise<void> {
+    const sending = this.#sending.get(guest);
+    sending?.sender.disconnect();
+    await sending?.settled;
+    await this.#turns.run(guest, work);
+    if (sending === undefined || sending !== this.#sending.get(guest)) return;
+    this.#sending.delete(guest);
+    sending.idle?.close();
+    sending.sender.release();
+  }
+
+  #takeReceiver({ guest }: Move): Receiver | undefined {
+    const receiver = this.#receivers.get(guest);
+    this.#receivers.delete(guest);
+    return receiver;
+  }
+
+  #key({ guest: name }: Move): { namespace: string; name: string } {
+    return { namespace: this.#options.namespace, name };
+  }
+}

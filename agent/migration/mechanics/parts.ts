@@ -1,0 +1,101 @@
+import type { Guest } from "../../../crds/index.ts";
+import type { Clock } from "../../../lib/clock.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Logger } from "../../../lib/log.ts";
+import type { Carried, Guests, MachineSupport, RunningMachine } from "../../guests/index.ts";
+import type { Host } from "../../host/index.ts";
+import type { Inventory } from "../../inventory/index.ts";
+import type { GuestMedia } from "../../owner/index.ts";
+import type { NodeReplication } from "../../replication/index.ts";
+import type { IncomingCopies, StorageDriver, Storages, VolumeRef } from "../../storage/index.ts";
+
+const FLUSH_EVERY_MS = 500;
+
+/** What both ends of a migration need of their node. */
+export interface LiveParts {
+  readonly node: string;
+  readonly namespace: string;
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly guest: (name: string) => Guest | undefined;
+  readonly storages: Pick<Storages, "of" | "localVolumes">;
+  readonly inventory: Pick<Inventory, "flush">;
+  readonly drivers: Pick<Guests, "live">;
+  readonly machines: Pick<MachineSupport, "cpuFeatures" | "require">;
+  readonly media: Pick<GuestMedia, "image" | "seeds">;
+  readonly replication: Pick<
+    NodeReplication,
+    "abortReceives" | "arrivedLive" | "claimForMove" | "clientFor" | "sendRunning" | "serveChannels"
+  >;
+}
+
+/** What the target needs to build the machine. */
+export interface Setup {
+  readonly machine: RunningMachine;
+  /** The ids of the snapshots after which the mirrors go on, by volume. Other local volumes are sent whole. */
+  readonly versions: Readonly<Record<string, string>>;
+  /** The seed disk of cloud-init: gzip, base64. */
+  readonly seed?: string | undefined;
+}
+
+/** @throws QuorateError LiveUnavailable */
+export function carriedVolumes({ storages }: LiveParts, guest: Guest, { definition }: RunningMachine): Carried {
+  const local = definition.volumes.filter(({ storage }) => storages.of(storage)?.shared !== true);
+  const whole = local.filter((ref) => beginsEmpty(guest, ref));
+  const copied = local.filter((ref) => !whole.includes(ref));
+  const inSpec = storages.localVolumes(guest);
+  for (const { volume, storage } of copied) {
+    if (!inSpec.some((ref) => ref.volume === volume && ref.storage === storage))
+      throw new QuorateError(
+        "LiveUnavailable",
+        `it runs with volume "${volume}", which its spec lacks; restart it first`,
+      );
+    if (storages.of(storage)?.incoming === undefined)
+      throw new QuorateError(
+        "LiveUnavailable",
+        `volume "${volume}" is on storage "${storage}", which is neither shared nor replicable`,
+      );
+  }
+  return { copied, whole };
+}
+
+/** Such a volume has no copies, and what another node has of it counts for nothing. */
+export function beginsEmpty({ spec }: Guest, { volume, storage }: VolumeRef): boolean {
+  return (spec.volumes ?? []).some(
+    ({ name, storageName, ifMissing }) => name === volume && storageName === storage && ifMissing === "CreateEmpty",
+  );
+}
+
+/** @throws QuorateError StorageMissing */
+export function storageOf({ storages, node }: LiveParts, { storage, volume }: VolumeRef): StorageDriver {
+  const driver = storages.of(storage);
+  if (driver !== undefined) return driver;
+  throw new QuorateError("StorageMissing", `storage "${storage}" of volume "${volume}" is not on node "${node}"`);
+}
+
+/** @throws QuorateError StorageMissing, StorageNotReplicable */
+export function incomingOf(parts: LiveParts, ref: VolumeRef): IncomingCopies {
+  const { incoming, type } = storageOf(parts, ref);
+  if (incoming !== undefined) return incoming;
+  const what = `storage "${ref.storage}" of volume "${ref.volume}"`;
+  throw new QuorateError("StorageNotReplicable", `${what} is a ${type} that is not shared, so it cannot move`);
+}
+
+export function knownGuest({ guest, node }: LiveParts, name: string): Guest {
+  const found = guest(name);
+  if (found === undefined) throw new QuorateError("GuestNotFound", `Guest "${name}" is not known on ${node}`);
+  return found;
+}
+
+/** QEMU flushes the disks while the guest stands still. That is quick only if the page cache holds little. */
+export async function keepFlushed(
+  { host, clock }: LiveParts,
+  paths: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  while (paths.length > 0 && !signal.aborted) {
+    await host.run("sync", ["--data", "--", ...paths], { timeoutMs: 60_000 }).catch(() => {});
+    await clock.sleep(FLUSH_EVERY_MS, signal).catch(() => {});
+  }
+}

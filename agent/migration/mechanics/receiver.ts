@@ -1,0 +1,117 @@
+import { gunzipSync } from "node:zlib";
+import type { Guest } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import {
+  type Media,
+  type MigrationTarget,
+  machineProcess,
+  type RunningMachine,
+  StartRefused,
+  vmidOf,
+} from "../../guests/index.ts";
+import type { Channel } from "../../replication/index.ts";
+import type { Move } from "../types.ts";
+import { ArrivingDisks } from "./arriving-disks.ts";
+import { keepFlushed, type LiveParts, type Setup } from "./parts.ts";
+
+const SEED_BYTES = 4 * 1024 * 1024;
+
+/** The target's side of one migration. */
+export class Receiver {
+  readonly move: Move;
+  readonly #guest: Guest;
+  readonly #parts: LiveParts;
+  readonly #ended = new AbortController();
+  readonly #flushing = new AbortController();
+  #target: MigrationTarget | undefined;
+
+  constructor(parts: LiveParts, move: Move, guest: Guest) {
+    this.#parts = parts;
+    this.move = move;
+    this.#guest = guest;
+  }
+
+  /** Makes the copies writable, and starts a machine that waits. */
+  async prepare(setup: Setup): Promise<void> {
+    const { drivers, replication } = this.#parts;
+    const { signal } = this.#ended;
+    const machine = this.#ofThisGuest(setup.machine);
+    const media = await this.#media(machine, setup.seed);
+    await replication.abortReceives(machine.definition.vmid);
+    const { disks, local } = await new ArrivingDisks(this.#parts, this.move.guest).open(this.#guest, {
+      ...setup,
+      machine,
+    });
+    this.#target = await drivers.live.receive(machine, local, { disks, media, signal });
+    if (signal.aborted) this.close();
+    const cached = disks.filter(({ direct, volume }) => !direct && local.some((ref) => ref.volume === volume));
+    void keepFlushed(
+      this.#parts,
+      cached.map(({ path }) => path),
+      this.#flushing.signal,
+    );
+  }
+
+  async complete(): Promise<void> {
+    await this.#prepared().completed(this.#ended.signal);
+    this.#ended.signal.throwIfAborted();
+    this.#flushing.abort();
+  }
+
+  async stream(name: string): Promise<(channel: Channel) => Promise<void>> {
+    const socket = await this.#prepared().connect(name);
+    const { signal } = this.#ended;
+    signal.addEventListener("abort", () => socket.destroy());
+    return (channel) => channel.carry(socket);
+  }
+
+  /** The connection to its machine, which is the caller's from now on. */
+  takeTarget(): MigrationTarget | undefined {
+    const target = this.#target;
+    this.#target = undefined;
+    return target;
+  }
+
+  close(): void {
+    this.#ended.abort(new QuorateError("Aborted", "the live migration has ended"));
+    this.#flushing.abort();
+    this.takeTarget()?.[Symbol.dispose]();
+  }
+
+  #prepared(): MigrationTarget {
+    if (this.#target !== undefined) return this.#target;
+    throw new QuorateError("Aborted", `no machine waits for migration ${this.move.uid} on ${this.#parts.node}`);
+  }
+
+  /** Whatever the source says, the machine gets the unit, the user and the volumes of the admitted guest. */
+  #ofThisGuest(machine: RunningMachine): RunningMachine {
+    const guest = this.#guest;
+    const { name, uid = "" } = guest.metadata;
+    const vmid = vmidOf(guest);
+    const volumes = machine.definition.volumes.map((volume) => ({ ...volume, vmid }));
+    const process = machineProcess({ namespace: this.#parts.namespace, name });
+    return { ...machine, definition: { ...machine.definition, ...process, uid, vmid, volumes } };
+  }
+
+  async #media({ definition, sizes }: RunningMachine, seed: string | undefined): Promise<Media> {
+    const { media } = this.#parts;
+    const cds: Record<string, string> = {};
+    for (const { name, image } of definition.spec.cdDrives ?? [])
+      if (sizes[`cd/${name}`] !== undefined) cds[name] = await this.#image(image);
+    if (seed === undefined) return { cds };
+    const bytes = gunzipSync(Buffer.from(seed, "base64"), { maxOutputLength: SEED_BYTES });
+    return { cds, seed: await media.seeds.put(definition.name, bytes) };
+  }
+
+  /** Waits while the image is on its way to this node. */
+  async #image(name: string): Promise<string> {
+    for (;;) {
+      try {
+        return await this.#parts.media.image(name);
+      } catch (error) {
+        if (!(error instanceof StartRefused) || error.cause !== undefined) throw error;
+        await this.#parts.clock.sleep(1_000, this.#ended.signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,185 @@
+import { gzipSync } from "node:zlib";
+import type { Guest } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Relay, RunningMachine } from "../../guests/index.ts";
+import { RateLimit } from "../../replication/index.ts";
+import { inspectVolumes, type VolumeRef } from "../../storage/index.ts";
+import type { Limits, Move, Progress, SendOptions } from "../types.ts";
+import { carriedVolumes, incomingOf, type LiveParts, type Setup, storageOf } from "./parts.ts";
+
+/** Beyond its limit of downtime, a guest waits this long for the target. Then the move fails. */
+const PAUSE_MARGIN_MS = 10_000;
+
+/** The source's side of one move. */
+export class Sender {
+  /** The volumes that its replication run has sent. */
+  copied: readonly VolumeRef[] = [];
+  readonly #parts: LiveParts;
+  readonly #move: Move;
+  readonly #guest: Guest;
+  readonly #options: SendOptions;
+  readonly #ended = new AbortController();
+  #release = () => {};
+  readonly #bytes = { run: 0, mirrors: 0, memory: 0 };
+  #pausedAt: number | undefined;
+
+  constructor(parts: LiveParts, move: Move, guest: Guest, options: SendOptions) {
+    this.#parts = parts;
+    this.#move = move;
+    this.#guest = guest;
+    this.#options = options;
+  }
+
+  /** See `Mechanics.send`. */
+  async send(): Promise<{ pausedAt: number }> {
+    const { signal: outer } = this.#options;
+    const cancel = () => this.#ended.abort(outer.reason);
+    outer.addEventListener("abort", cancel);
+    try {
+      outer.throwIfAborted();
+      await this.#send(this.#ended.signal);
+      return { pausedAt: this.#pausedAt ?? this.#parts.clock.elapsedMs() };
+    } catch (error) {
+      // The first cause counts: closed sockets make more errors.
+      this.#ended.abort(error);
+      throw this.#ended.signal.reason;
+    } finally {
+      outer.removeEventListener("abort", cancel);
+    }
+  }
+
+  /** Closes all sockets, so that QEMU waits for no silent target. */
+  disconnect(): void {
+    this.#ended.abort(new QuorateError("Aborted", "the live migration was cancelled"));
+  }
+
+  /** Call it after `send` has settled. Replication may go on afterwards. */
+  release(): void {
+    this.#release();
+  }
+
+  async #send(signal: AbortSignal): Promise<void> {
+    const { namespace, drivers, media, clock, log } = this.#parts;
+    const { downtimeMs } = this.#options.limits;
+    const key = { namespace, name: this.#move.guest };
+    const [beganAt, afterMs] = [clock.elapsedMs(), {} as Record<string, number>];
+    const reached = (step: string) => {
+      afterMs[step] = Math.round(clock.elapsedMs() - beganAt);
+    };
+    await this.#claim(signal);
+    reached("claimed");
+    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.#guest, machine);
+    using source = await drivers.live.begin(key, carried, signal);
+    const { machine } = source;
+    this.copied = carried(machine).copied;
+    const versions = await this.#replicate(machine, signal);
+    reached("replicated");
+    await drivers.live.reserve(key);
+    const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
+    await this.#options.prepare({ machine, versions, seed: seed && gzipSync(seed).toString("base64") } satisfies Setup);
+    reached("prepared");
+    const done = new AbortController();
+    const onStop = () => {
+      this.#pausedAt = clock.elapsedMs();
+      reached("paused");
+      this.#tell("Switchover", 0);
+      const waitMs = downtimeMs + PAUSE_MARGIN_MS;
+      const why = `the switchover did not end within ${waitMs} ms; check the migration network and the target's storage`;
+      clock.sleep(waitMs, done.signal).then(
+        () => this.#ended.abort(new QuorateError("Stalled", why)),
+        () => {},
+      );
+    };
+    const onProgress = (phase: Progress["phase"], left: number) => this.#pausedAt ?? this.#tell(phase, left);
+    await source.copy({ relay: this.#relay(), downtimeMs, onStop, onProgress, signal }).finally(() => done.abort());
+    this.#tell("Switchover", 0);
+    reached("sent");
+    log.info({ guest: key.name, target: this.#move.target, bytes: this.#bytes, afterMs }, "disks and memory are sent");
+  }
+
+  async #claim(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const release = this.#parts.replication.claimForMove(this.#move.guest, this.#move.target);
+      if (release !== undefined) {
+        this.#release = release;
+        return;
+      }
+      await this.#parts.clock.sleep(250, signal);
+    }
+  }
+
+  /** An ordinary run. @returns the snapshots that it has made, by volume */
+  async #replicate({ memoryBytes }: RunningMachine, signal: AbortSignal): Promise<Record<string, string>> {
+    const { limits } = this.#options;
+    const newest = async () => {
+      const states = await inspectVolumes(this.copied, (ref) => storageOf(this.#parts, ref));
+      return states.map(({ versions }) => versions.findLast(({ job }) => job !== undefined)?.id);
+    };
+    const [before, expected] = await Promise.all([newest(), this.#bytesWithoutCopy()]);
+    const onBytes = (bytes: number) => {
+      this.#bytes.run += bytes;
+      this.#tell("Disks", Math.max(0, expected - this.#bytes.run) + memoryBytes);
+    };
+    onBytes(0);
+    const limit = limits.bytesPerSecond === undefined ? {} : { bytesPerSecond: limits.bytesPerSecond };
+    const how = { way: wayOf(limits), onBytes, ...limit };
+    await this.#parts.replication.sendRunning(this.#guest, this.#move.target, signal, how);
+    const after = await newest();
+    const versions = this.copied.map(({ volume }, i) => {
+      const id = after[i];
+      // The mirror knows only the writes since it began.
+      if (id !== undefined && id !== before[i]) return [volume, id] as const;
+      throw new QuorateError("SnapshotGone", `volume "${volume}" got no snapshot for the migration; try again`);
+    });
+    return Object.fromEntries(versions);
+  }
+
+  /** For the progress. The size of a difference is not known beforehand. */
+  async #bytesWithoutCopy(): Promise<number> {
+    const { replication, storages } = this.#parts;
+    const volumes = storages.localVolumes(this.#guest);
+    if (volumes.length === 0) return 0;
+    const client = await replication.clientFor(this.#guest, this.#move.target, wayOf(this.#options.limits));
+    const copies = await client.session(() => client.describe(volumes), this.#ended.signal);
+    const lacking = this.copied.filter((ref) => copies.some(({ id, exists }) => id.volume === ref.volume && !exists));
+    const sizes = await Promise.all(lacking.map((ref) => incomingOf(this.#parts, ref).usedBytes(ref)));
+    return sizes.reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  #relay(): Relay {
+    const { replication, clock } = this.#parts;
+    const { limits } = this.#options;
+    const { signal } = this.#ended;
+    const limit = limits.bytesPerSecond === undefined ? undefined : new RateLimit(limits.bytesPerSecond, clock);
+    return {
+      sentBytes: () => this.#sent,
+      open: async (stream) => {
+        const client = await replication.clientFor(this.#guest, this.#move.target, wayOf(limits));
+        const channel = await client.channel({ migration: this.#move.uid, stream }, signal);
+        if (signal.aborted) channel.close();
+        signal.addEventListener("abort", () => channel.close());
+        return (socket) => {
+          signal.addEventListener("abort", () => socket.destroy());
+          void channel.carry(socket, async (bytes) => {
+            if (this.#pausedAt === undefined) await limit?.take(bytes, signal);
+            this.#bytes[stream === "memory" ? "memory" : "mirrors"] += bytes;
+          });
+        };
+      },
+    };
+  }
+
+  get #sent(): number {
+    const { run, mirrors, memory } = this.#bytes;
+    return run + mirrors + memory;
+  }
+
+  #tell(phase: Progress["phase"], left: number): void {
+    this.#options.onProgress({ phase, bytes: this.#sent, total: this.#sent + left });
+  }
+}
+
+/** Only what is set, so that it does not hide the defaults. */
+export function wayOf({ type, network }: Pick<Limits, "type" | "network">): Pick<Limits, "type" | "network"> {
+  return { ...(type && { type }), ...(network && { network }) };
+}

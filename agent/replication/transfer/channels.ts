@@ -1,0 +1,145 @@
+/**
+ * Channels of a live migration. Each is a connection of its own, which begins with one request. Then it carries either questions and answers, or
+ * the bytes of a socket in both directions. Only the bytes of an `Insecure` migration leave TLS.
+ */
+import type { Socket } from "node:net";
+import { QuorateError } from "../../../lib/errors.ts";
+import { Batches, written } from "./batches.ts";
+import type { Connection } from "./connection.ts";
+import { endFrame } from "./frames.ts";
+import { followInvitation, type PlainStreams } from "./plain-streams.ts";
+import { refusal, resultIn, SILENCE_MS } from "./protocol.ts";
+import type { Limit } from "./rate-limit.ts";
+import { only, optional, record, text } from "./schema.ts";
+
+/** A stream may be idle. It is closed with the channel of the questions, which has a heartbeat. */
+const NO_TIMEOUT_MS = 2 ** 30;
+
+const request = record({ migration: text, stream: optional(text), bare: optional(only(true)) });
+
+export interface ChannelRequest {
+  /** The uid of the migration. */
+  readonly migration: string;
+  /** The socket to carry. Absent: the channel is for questions. */
+  readonly stream?: string;
+}
+
+/** Throws to refuse. The channel is closed when the returned function has ended. */
+export type ChannelHandler = (peer: string, request: ChannelRequest) => Promise<(channel: Channel) => Promise<void>>;
+
+export class Channel {
+  readonly #connection: Connection;
+  readonly #plain: Socket | undefined;
+  readonly #stopHeartbeat: () => void;
+  readonly #limit: Limit | undefined;
+
+  /** @param limit of the host and the link. It protects corosync, so it is never lifted */
+  constructor(connection: Connection, plain?: Socket, limit?: Limit) {
+    this.#limit = limit;
+    this.#connection = connection;
+    this.#plain = plain;
+    this.#stopHeartbeat = connection.keepAlive();
+  }
+
+  /** One at a time. @throws the peer's error; ConnectionLost */
+  async ask(question: object): Promise<unknown> {
+    await this.#connection.send(question);
+    return nextAnswer(this.#connection);
+  }
+
+  /** Answers until the channel closes or falls silent. */
+  async answer(handle: (question: unknown) => Promise<unknown>): Promise<void> {
+    for (;;) {
+      const frame = await this.#connection.reader.next(SILENCE_MS).catch(() => undefined);
+      if (frame?.type !== "message") return;
+      const answer = await handle(frame.value).then((result) => ({ ok: true, result }), refusal);
+      await this.#connection.send(answer).catch(() => {});
+    }
+  }
+
+  /** Carries the socket's bytes until both sides have ended, or one fails. Never throws: the socket's user sees it close. */
+  async carry(socket: Socket, beforeSending: (bytes: number) => Promise<void> | void = () => {}): Promise<void> {
+    const [connection, plain] = [this.#connection, this.#plain];
+    const own = new Batches(socket.on("error", () => {}));
+    const theirs = plain && new Batches(plain.resume());
+    const next = async () => {
+      if (theirs !== undefined) return theirs.next(NO_TIMEOUT_MS);
+      const frame = await connection.reader.next(NO_TIMEOUT_MS);
+      return frame.type === "data" ? frame.bytes : undefined;
+    };
+    const send = async () => {
+      for (let bytes = await own.next(NO_TIMEOUT_MS); bytes; bytes = await own.next(NO_TIMEOUT_MS)) {
+        await this.#limit?.take(bytes.length);
+        await beforeSending(bytes.length);
+        await (plain === undefined ? connection.sendData(bytes, false) : written(plain, bytes));
+      }
+      if (plain === undefined) await connection.sendFrame(endFrame);
+      else plain.end();
+    };
+    const receive = async () => {
+      for (let bytes = await next(); bytes; bytes = await next()) await written(socket, bytes);
+      socket.end();
+    };
+    await Promise.all([send(), receive()]).catch(() => {});
+    socket.destroy();
+    this.close();
+  }
+
+  close(): void {
+    this.#stopHeartbeat();
+    this.#plain?.destroy();
+    this.#connection.destroy();
+  }
+}
+
+/** The connecting side. An agent that does not know channels refuses with `ProtocolError`. */
+export async function openChannel(
+  connection: Connection,
+  wish: ChannelRequest,
+  { limit, isInsecure }: { readonly limit?: Limit | undefined; readonly isInsecure?: boolean | undefined },
+): Promise<Channel> {
+  try {
+    const bare = isInsecure && wish.stream !== undefined;
+    await connection.send({ version: 2, op: "channel", ...wish, ...(bare && { bare }) });
+    const answer = await nextAnswer(connection);
+    if (!bare) return new Channel(connection, undefined, limit);
+    const plain = await followInvitation(connection, answer);
+    // Bytes that came right behind the ticket would be read with it.
+    await nextAnswer(connection).catch((error: unknown) => {
+      plain.destroy();
+      throw error;
+    });
+    return new Channel(connection, plain, limit);
+  } catch (error) {
+    connection.destroy();
+    throw error;
+  }
+}
+
+export function asksForChannel(message: unknown): boolean {
+  return (message as { op?: unknown } | null | undefined)?.op === "channel";
+}
+
+export async function serveChannel(
+  message: unknown,
+  from: { readonly peer: string; readonly connection: Connection; readonly plain: PlainStreams },
+  handler: ChannelHandler | undefined,
+): Promise<void> {
+  const { peer, connection, plain } = from;
+  if (handler === undefined) throw new QuorateError("NotSupported", "this agent receives no live migrations");
+  const { bare, ...wish } = request(message, "request");
+  const use = await handler(peer, wish);
+  const channel = new Channel(connection, bare ? await plain.inviteSocket(connection) : undefined);
+  try {
+    await connection.send({ ok: true, result: "ready" });
+    await use(channel);
+  } finally {
+    channel.close();
+  }
+}
+
+async function nextAnswer(connection: Connection): Promise<unknown> {
+  const frame = await connection.reader.next(SILENCE_MS);
+  if (frame.type === "message") return resultIn(frame.value);
+  throw new QuorateError("ProtocolError", "the other side answered with a stream");
+}
