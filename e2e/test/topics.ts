@@ -106,6 +106,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
+  live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
+  "live-mechanics": {
+    about: "live moves between two real QEMUs, on btrfs, zfs-fuse and shared storage",
+    only: ["agent/migration/mechanics/mechanics.host.test.ts"],
+  },
   machines: {
     about: "QEMU guests with every kind of hardware, and their guest agent",
     only: labs("real-machine"),

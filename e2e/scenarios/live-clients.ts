@@ -1,0 +1,126 @@
+/** Clients of a tiny guest on the guests' network of a lab. */
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { type Lab, waitFor } from "../../lab/index.ts";
+import { systemClock as clock } from "../../lib/clock.ts";
+import { PATIENCE_MS } from "./live-guest.ts";
+
+const BETWEEN_RECORDS_MS = 50;
+
+function busybox(lab: Lab, ...args: string[]): ChildProcessWithoutNullStreams {
+  const inLab = ["nsenter", "--target", String(lab.record.holder?.pid), "--net", "--"];
+  const child = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...inLab, "busybox", ...args]);
+  child.stdin.on("error", () => {});
+  child.stderr.resume();
+  return child;
+}
+
+export interface Records {
+  /** The guest's boot id. */
+  readonly boot: string;
+  /** The last record before the first gap, on each of the two volumes. */
+  readonly last: readonly number[];
+}
+
+/** One TCP connection, over which the guest is told to write record after record. It never reconnects. See lab/witness/records.go. */
+export class RecordClient implements Disposable {
+  /** The last record that the guest has on both volumes, by its own word. */
+  acknowledged = 0;
+  /** Why the connection has ended. */
+  failure: Error | undefined;
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #answers: AsyncIterator<string>;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  private constructor(lab: Lab, address: string) {
+    this.#child = busybox(lab, "nc", address, "7000");
+    this.#answers = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
+  }
+
+  /** Waits until the guest answers, and goes on after the records that it has. @returns also those */
+  static connect(lab: Lab, address: string): Promise<{ client: RecordClient; found: Records }> {
+    const attempt = async () => {
+      const client = new RecordClient(lab, address);
+      const found = await client.check().catch((error: unknown) => {
+        client[Symbol.dispose]();
+        throw error;
+      });
+      client.acknowledged = Math.min(...found.last);
+      client.#write().catch((error: Error) => (client.failure = error));
+      return { client, found };
+    };
+    return waitFor(attempt, PATIENCE_MS, `the records of ${address}`, { intervalMs: 500 });
+  }
+
+  /** Has the guest read its disks. */
+  async check(): Promise<Records> {
+    const [boot = "", ...last] = (await this.#ask("check")).split(" ");
+    return { boot, last: last.map(Number) };
+  }
+
+  /** Waits for more records. @throws if the connection has ended */
+  async writesOn(): Promise<void> {
+    const from = this.acknowledged;
+    await waitFor(() => this.failure !== undefined || this.acknowledged > from + 2, PATIENCE_MS, "more records");
+    if (this.failure !== undefined) throw this.failure;
+  }
+
+  [Symbol.dispose](): void {
+    this.#child.kill("SIGKILL");
+  }
+
+  async #write(): Promise<never> {
+    for (;;) {
+      const next = this.acknowledged + 1;
+      const answer = await this.#ask(`write ${next}`);
+      if (answer !== String(next)) throw new Error(`record ${next}: the guest said ${answer}`);
+      this.acknowledged = next;
+      await clock.sleep(BETWEEN_RECORDS_MS);
+    }
+  }
+
+  #ask(request: string): Promise<string> {
+    const answer = this.#turn.then(async () => {
+      this.#child.stdin.write(`${request}\n`);
+      const silence = setTimeout(() => this[Symbol.dispose](), PATIENCE_MS).unref();
+      const { done, value } = await this.#answers.next().finally(() => clearTimeout(silence));
+      if (done) throw new Error("the connection to the guest has ended");
+      return value;
+    });
+    this.#turn = answer.catch(() => {});
+    return answer;
+  }
+}
+
+/** Pings the guest every 10 ms. */
+export class Pings implements Disposable {
+  readonly #child: ChildProcessWithoutNullStreams;
+  #lastAt = performance.now();
+  #longest = 0;
+
+  constructor(lab: Lab, address: string) {
+    this.#child = busybox(lab, "ping", "-i", "0.01", address);
+    createInterface(this.#child.stdout).on("line", (line) => {
+      if (!line.includes("bytes from")) return;
+      const now = performance.now();
+      this.#longest = Math.max(this.#longest, now - this.#lastAt);
+      this.#lastAt = now;
+    });
+  }
+
+  async untilAnswer(): Promise<void> {
+    const from = performance.now();
+    await waitFor(() => this.#lastAt > from, PATIENCE_MS, "an answer to a ping");
+  }
+
+  /** The longest time without an answer since the last call, in milliseconds. It is about 10 for a guest that never stands still. */
+  longestGap(): number {
+    const longest = Math.max(this.#longest, performance.now() - this.#lastAt);
+    this.#longest = 0;
+    return Math.round(longest);
+  }
+
+  [Symbol.dispose](): void {
+    this.#child.kill("SIGKILL");
+  }
+}

@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+import { type DiskInventory, findCondition, type GuestSnapshot, type MigrationSpec } from "../../crds/index.ts";
+import { whyNoLab } from "../../lab/index.ts";
+import { Pings, RecordClient } from "./live-clients.ts";
+import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
+import { sceneOf } from "./scene.ts";
+import { explainFailures, stop, typeInto, until } from "./web1.ts";
+
+const MOVES = Number(process.env.QUORATE_ROUNDS ?? 20);
+/** Far less than the guest's disks hold. */
+const DIFFERENCE_BYTES = 3 << 20;
+
+/** TPM2_NV_DefineSpace of index 0x01000001, and TPM2_NV_ReadPublic of it. */
+const DEFINE_INDEX = "80020000002d0000012a40000001000000094000000900000000000000000e01000001000b0002000200000006";
+const READ_INDEX = "80010000000e0000016901000001";
+
+const summary = (ms: number[]) => `median ${ms.toSorted((a, b) => a - b)[ms.length >> 1]} ms of ${ms.join(" ")}`;
+
+describe("live migration", { skip: whyNoLab() ?? false }, () => {
+  const scene = sceneOf("live", installLiveCluster);
+  explainFailures(() => scene().installed, "guests,haresources,migrations,replicationjobs,diskinventories");
+
+  async function succeeds(migration: string) {
+    const ended = await untilMoveEnds(scene().installed, migration);
+    assert.equal(ended.status?.state, "Succeeded", findCondition(ended, "Succeeded")?.message);
+    assert.equal(ended.status.mode, "Live");
+    return ended.status;
+  }
+
+  async function assertAllRecords(client: RecordClient, boot: string) {
+    await client.writesOn();
+    const { acknowledged } = client;
+    const found = await client.check();
+    assert.equal(found.boot, boot, "it has not booted again");
+    for (const last of found.last) assert.ok(last >= acknowledged, `the records end at ${last} of ${acknowledged}`);
+  }
+
+  /** Each job has turned, and has run since the move. @returns what those runs sent */
+  async function untilJobsRan(name: string, node: string) {
+    const { installed } = scene();
+    const { run } = (await installed.guest(name)).status ?? {};
+    const ofGuest = async () => (await installed.jobs()).filter(({ spec }) => spec.guestName === name);
+    const hasRun = ({ status }) =>
+      status.sourceNodeName === node && status.state === "Idle" && status.lastSyncTime >= (run?.startTime ?? "");
+    await until(`the jobs to send from ${node}`, async () => (await ofGuest()).every(hasRun), PATIENCE_MS);
+    return (await ofGuest()).map(({ status }) => (status?.lastRun?.full ? Infinity : (status?.lastRun?.bytes ?? 0)));
+  }
+
+  async function untilDisksAreKnown(name: string, node: string) {
+    const { installed, lab } = scene();
+    const { vmid, run } = (await installed.guest(name)).status ?? {};
+    const roles = async (of: string) => {
+      const { disks = [] } = (await installed.get<DiskInventory>("diskinventory", of)).status ?? {};
+      return disks.filter((disk) => disk.vmid === vmid).map((disk) => `${disk.role} ${disk.run}`);
+    };
+    for (const host of lab.hosts) {
+      const role = `${host.name === node ? "Own" : "Copy"} ${run?.number}`;
+      await until(`${role} on ${host.name}`, async () => (await roles(host.name)).join() === `${role},${role}`);
+    }
+  }
+
+  function openConsole(name: string) {
+    const child = scene().installed.startPlugin(["console", name, "--wait"], { timeout: 10 * PATIENCE_MS });
+    let shown = "";
+    for (const output of [child.stdout, child.stderr]) output.on("data", (data) => (shown += String(data)));
+    child.catch(() => {});
+    return {
+      async answersOn(node: string) {
+        const isThere = async () => [...shown.matchAll(/connected to \S+ on (\w+)/g)].at(-1)?.[1] === node;
+        await until(`the console on ${node}`, isThere);
+        shown = `connected to ${name} on ${node} `;
+        child.stdin.write("echo $((6 * 7))th\n");
+        await until("the console's answer", async () => shown.includes("42th"));
+      },
+      [Symbol.dispose]: () => void child.kill(),
+    };
+  }
+
+  async function moveAround(t: TestContext, name: string, storageName: string) {
+    const { installed, lab } = scene();
+    const address = await startLiveGuest(installed, { name, storageName, copies: ["n2", "n3"] });
+    await installed.plugin("snapshot", "create", name, name);
+    const { client, found } = await RecordClient.connect(lab, address);
+    using _client = client;
+    using pings = new Pings(lab, address);
+    using serial = openConsole(name);
+    const [reported, seen]: number[][] = [[], []];
+    for (let move = 1; move <= MOVES; move++) {
+      const targetNodeName = `n${(move % 3) + 1}`;
+      const type = move % 2 === 0 ? "Insecure" : "Secure";
+      pings.longestGap();
+      const status = await succeeds(await beginMove(installed, { guestName: name, targetNodeName, type }));
+      const sent = await untilJobsRan(name, targetNodeName);
+      seen.push(pings.longestGap());
+      reported.push(status.downtimeMilliseconds ?? Number.NaN);
+      const seconds = (Date.parse(status.completionTime ?? "") - Date.parse(status.startTime ?? "")) / 1000;
+      console.log(
+        `${name} ${move}: ${seconds} s, down ${reported.at(-1)} ms, pings ${seen.at(-1)} ms, then ${sent} bytes`,
+      );
+      for (const bytes of sent) assert.ok(bytes < DIFFERENCE_BYTES, `the next run sent ${bytes} bytes`);
+      await assertAllRecords(client, found.boot);
+      if (move > 1 && move < MOVES) continue;
+      await serial.answersOn(targetNodeName);
+      await untilDisksAreKnown(name, targetNodeName);
+    }
+    t.diagnostic(`${client.acknowledged} records; downtime: ${summary(reported)}; without a ping: ${summary(seen)}`);
+    const isWhole = async () => {
+      const snapshot = await installed.get<GuestSnapshot>("guestsnapshot", name);
+      return ["Ready", "Replicated"].every((type) => findCondition(snapshot, type)?.status === "True");
+    };
+    await until("the user's snapshot on all nodes", isWhole);
+    assert.equal(await installed.kubectl(["get", "recoverypoints", "-o", "name"]), "");
+    await stop(installed, name);
+  }
+
+  it("keeps a connection and every record, on btrfs", (t) => moveAround(t, "on-btrfs", "trees"));
+
+  it("can be cancelled, and takes a TPM and volumes without copies along", async () => {
+    const { installed, lab } = scene();
+    const name = "uncopied";
+    const volumes = [
+      { name: "scratch", storageName: "trees", size: "4Mi", ifMissing: "CreateEmpty", replicate: false },
+    ];
+    const guest = { name, storageName: "trees", records: { replicate: false }, volumes, machine: { tpm: "Enabled" } };
+    const { client, found } = await RecordClient.connect(lab, await startLiveGuest(installed, guest));
+    using _client = client;
+    const inGuest = (line: string) => typeInto(scene(), name, line);
+    const tpm = (hex: string) =>
+      inGuest(
+        `(echo ${hex} | xxd -r -p | dd bs=99 >&3; dd bs=99 count=1 <&3) 3<>/dev/tpm0 2>/dev/null | xxd -s 6 -l 4 -p`,
+      );
+    const slowly = async (bandwidth: string) => {
+      const spec: Partial<MigrationSpec> = {
+        guestName: name,
+        targetNodeName: "n2",
+        bandwidth,
+        maxDowntimeMilliseconds: 1000,
+      };
+      const migration = await beginMove(installed, spec);
+      const wait = ["wait", `migration/${migration}`, "--for=jsonpath={.status.phase}=Memory", "--timeout=150s"];
+      await installed.kubectl(wait, { timeoutMs: PATIENCE_MS });
+      return migration;
+    };
+    await inGuest("echo kept | dd of=/dev/vdc conv=fsync 2>/dev/null");
+
+    await installed.kubectl(["delete", "migration", await slowly("2M")], { timeoutMs: PATIENCE_MS });
+    await until("the end of the move", async () => (await installed.resource(name)).status?.state === "Started");
+    assert.equal((await installed.guest(name)).status?.lastNodeName, "n1");
+    await assertAllRecords(client, found.boot);
+
+    const migration = await slowly("3M");
+    // After the snapshot, so only the migration's stream has it.
+    assert.equal(await tpm(DEFINE_INDEX), "00000000");
+    await succeeds(migration);
+    await assertAllRecords(client, found.boot);
+    assert.equal(await inGuest("dd if=/dev/vdc iflag=direct count=1 2>/dev/null | head -n 1"), "kept");
+    await stop(installed, name);
+    await installed.plugin("start", name);
+    await installed.untilRunning(name, PATIENCE_MS, "n2");
+    assert.equal(await tpm(READ_INDEX), "00000000");
+    await stop(installed, name);
+  });
+
+  it("keeps a connection and every record, on ZFS", (t) => moveAround(t, "on-zfs", "tank"));
+});
