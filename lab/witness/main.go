@@ -2,6 +2,7 @@
 //
 //   - /data/ticks counts seconds of life, synced to the disk each second: how old is the data of a copy?
 //   - /dev/vdb, where there is one, is a disk that all hosts share: did this guest ever run twice at once?
+//   - a client can have numbered records written to two disks: is every confirmed write there?
 //   - the power button (ACPI) shuts the guest down in order.
 //
 // Called as "witness grow" it lets the root file system fill its disk and ends.
@@ -29,6 +30,7 @@ func main() {
 	if word("/sys/block/vdb/ro") == "0" {
 		go watchLock(lockDisk, boot)
 	}
+	go serveRecords(boot)
 	countTicks("/data/ticks")
 }
 
