@@ -36,6 +36,11 @@ export function hadDisks({ metadata, status }: Guest): boolean {
   return metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined || (status?.volumes ?? []).length > 0;
 }
 
+/** Whether its disks are still those of other software (`spec.source.importedFrom`). */
+export function awaitsImport(guest: Guest): boolean {
+  return guest.spec.source?.importedFrom !== undefined && !hadDisks(guest);
+}
+
 /**
  * The names of the volumes that never had a disk. The next start makes empty ones for them. For any other volume, a missing disk is a loss.
  *

@@ -29,7 +29,16 @@ export { SESSION_LIMIT_MS } from "./console-session.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
 export { FORMER_NAMES, type FormerName, keepsName, placeOf, UPGRADE_MANAGER } from "./former-names.ts";
-export { hadDisks, isNewestOn, newVolumes, nodeOfDisk, stateVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
+export {
+  awaitsImport,
+  hadDisks,
+  isNewestOn,
+  newVolumes,
+  nodeOfDisk,
+  stateVolumes,
+  uidsOf,
+  volumesOf,
+} from "./guest-disks.ts";
 export { isHalted } from "./halted.ts";
 export { CLUSTER_NAMESPACE_LABEL, HOST_ASSIGNED } from "./host-label.ts";
 export {

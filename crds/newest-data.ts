@@ -1,5 +1,5 @@
 /** Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a start all ask here. Pure. */
-import { isNewestOn, newVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
+import { awaitsImport, isNewestOn, newVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "./types.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
@@ -76,10 +76,13 @@ function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: nu
   const fresh = newVolumes(guest);
   const older: DiskReport[] = [];
   let isOutdated = false;
+  // What other nodes have under the names of its disks are old replicas, so it stays until it has adopted its own.
+  const isBarred = awaitsImport(guest) && node !== (guest.status?.nodeName ?? node);
   for (const volume of volumesOf(guest)) {
     const { name, storageName } = volume;
     const storage = sources.cluster.spec.storages?.find((each) => each.name === storageName);
-    if (storage === undefined || storage.nodeNames?.includes(node) === false) return { is: "NoStorage", volume };
+    if (isBarred || storage === undefined || storage.nodeNames?.includes(node) === false)
+      return { is: "NoStorage", volume };
     const state = report?.storages?.find((each) => each.name === storageName)?.state ?? "Available";
     if (state !== "Available") return { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
     if (storage.shared === true || fresh.has(name) || volume.ifMissing === "CreateEmpty") continue;

@@ -25,7 +25,7 @@ export function definitionOf({ status }: Pick<GuestSnapshot, "status">): GuestSp
 export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | undefined {
   if (spec.machine === undefined) return undefined;
   const { vmid: _vmid, initialNodeName: _node, runStrategy: _runs, readinessProbe, ...rest } = spec;
-  const { image: _image, networks, cloudInit, ...machine } = spec.machine;
+  const { image: _image, uuid: _uuid, networks, cloudInit, ...machine } = spec.machine;
   const { networkData: _static, ...seed } = cloudInit ?? {};
   const cards = networks?.map(({ macAddress: _mac, address: _address, gateway: _gateway, ...card }) => card);
   return {

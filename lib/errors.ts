@@ -37,6 +37,7 @@ const REASONS = {
     "InvalidName",
     "InvalidOption",
     "InvalidPath",
+    "InvalidFile",
     "InvalidQuantity",
     "InvalidScenario",
     "InvalidSchedule",

@@ -25,10 +25,11 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   const { machine, resources } = guest.spec;
   const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
-  const volumes = volumesOf(guest).map(({ name: volume, storageName: storage, size, bootOrder, bus }) => ({
+  const volumes = volumesOf(guest).map(({ name: volume, storageName: storage, size, bootOrder, bus, image }) => ({
     ...{ vmid, volume, storage, sizeBytes: bytesOf(size) },
     ...(bootOrder === undefined ? {} : { bootOrder }),
     ...(bus === undefined ? {} : { bus }),
+    ...(image === undefined ? {} : { image }),
     ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : {}),
   }));
   const common = { vmid, cpus: resources.cpu, memoryBytes: bytesOf(resources.memory), volumes };

@@ -13,7 +13,7 @@ export interface GuestProcess extends GuestKey {
   readonly unit: string;
 }
 
-export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus"> {
+export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrder" | "bus" | "image"> {
   readonly sizeBytes: number;
   /** It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds. */
   readonly isState?: true;

@@ -173,8 +173,8 @@ export class Guests {
     const { storage, image: resolve = imageFile } = this.#options;
     const refs = guest.volumes.filter(({ volume }) => fresh.has(volume));
     const images: (string | undefined)[] = [];
-    for (const { volume } of refs) {
-      const content = await this.#driver(guest).content?.(guest, volume);
+    for (const { volume, image } of refs) {
+      const content = image === undefined ? await this.#driver(guest).content?.(guest, volume) : { image };
       images.push(content && ("file" in content ? content.file : await resolve(content.image)));
     }
     for (const [i, ref] of refs.entries()) {

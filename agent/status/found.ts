@@ -1,12 +1,13 @@
 import { createHash } from "node:crypto";
 import type { Cluster, FoundDisk, FoundGuest, FoundOnHost, Guest, SoughtOnHost } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { AUTHKEY_PATH, CONF_PATH } from "../corosync/index.ts";
 import { remembered } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
-import type { StorageDriver } from "../storage/index.ts";
+import type { StorageDriver, VolumeState } from "../storage/index.ts";
 
 export interface FoundOptions {
   readonly namespace: string;
@@ -92,7 +93,10 @@ export class FoundHere {
     for (const { name } of cluster()?.spec.storages ?? []) {
       const driver = storage(name);
       try {
-        for (const { id, guest, replicaOf } of (await driver?.list()) ?? []) {
+        const volumes = (await driver?.list()) ?? [];
+        const unowned = volumes.flatMap(({ id, guest }) => (guest === undefined ? id : []));
+        const states = unowned.length === 0 || driver?.examine === undefined ? [] : await driver.inspect(unowned);
+        for (const { id, guest, replicaOf } of volumes) {
           found.push({
             vmid: id.vmid,
             volume: id.volume,
@@ -100,6 +104,7 @@ export class FoundHere {
             ...(guest === undefined ? {} : { uid: guest }),
             ...(replicaOf === undefined ? {} : { replicaOf }),
             ...(driver?.shared === true ? { shared: true } : {}),
+            ...ageOf(states[unowned.indexOf(id)]),
           });
         }
       } catch (error) {
@@ -114,6 +119,14 @@ export class FoundHere {
     this.#disks = { atMs: clock.elapsedMs(), found: sorted };
     return sorted;
   }
+}
+
+/** Tells the disk of an imported machine from its replicas. */
+function ageOf(state: VolumeState | undefined): Pick<FoundDisk, "snapshotTime" | "modified"> {
+  if (state === undefined) return {};
+  const newest = state.versions.at(-1);
+  if (newest === undefined) return { modified: true };
+  return { snapshotTime: rfc3339(newest.createdAt * 1000), ...((state.writtenBytes ?? 0) > 0 && { modified: true }) };
 }
 
 /** A corosync.conf that others wrote may hold the key itself. */

@@ -41,6 +41,7 @@ const REPLICATION: Effects<ReplicationStorage> = {
 const BRANCHES: Effects<KeptBranches> = {
   ...all(ofVolume, "replace", "show"),
   destroy: () => ({}),
+  examine: null,
   ...all(null, "list", "poolBytes", "open", "close"),
 };
 const INCOMING: Effects<IncomingCopies> = {

@@ -58,6 +58,12 @@ export interface FoundVolume {
   readonly replicaOf?: JobId;
 }
 
+export interface ExistingDisk {
+  readonly sizeBytes: number;
+  /** The processes of this host that have it open. */
+  readonly pids: readonly number[];
+}
+
 export interface StorageDriver {
   readonly name: string;
   readonly type: string;
@@ -109,6 +115,12 @@ export interface StorageDriver {
 
   /** All volumes of the storage that are on this host. Errors: `StorageMissing`. */
   list(): Promise<FoundVolume[]>;
+
+  /**
+   * Looks at a volume that other software made, before `activate` adopts it. Changes nothing. Absent: the storage adopts none.
+   * Errors: `DataMissing`, `NameTaken`.
+   */
+  examine?(id: VolumeId): Promise<ExistingDisk>;
 
   /**
    * Changes the owner of a volume to the Guest object with the uid `to`, if its present owner is one of `from`.

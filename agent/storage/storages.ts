@@ -1,4 +1,4 @@
-import { type Cluster, type Guest, hadDisks, newVolumes, volumesOf } from "../../crds/index.ts";
+import { awaitsImport, type Cluster, type Guest, hadDisks, newVolumes, volumesOf } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
 import { type StorageChange, withChanges } from "./changes.ts";
@@ -45,7 +45,7 @@ export class Storages {
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
     const vmid = status?.vmid;
-    if (vmid === undefined) return [];
+    if (vmid === undefined || awaitsImport(guest)) return [];
     const fresh = hadDisks(guest) ? newVolumes(guest) : new Set();
     return volumesOf(guest)
       .filter(

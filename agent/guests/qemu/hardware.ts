@@ -50,7 +50,7 @@ export interface HardwareFacts {
 /** The hardware with which the machine starts. Whatever it had and still needs stays as it is. */
 export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardware {
   const { hardware: before, machineType, cpuModel } = guest.spec;
-  const uuid = before === undefined ? facts.newUuid() : before.uuid;
+  const uuid = guest.spec.uuid?.toLowerCase() ?? (before === undefined ? facts.newUuid() : before.uuid);
   const uefiVariablesBytes = facts.uefiVariablesBytes ?? before?.uefiVariablesBytes;
   // A machine that any node could run must not get a type that one of them may lack.
   const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
