@@ -1557,6 +1557,14 @@ export interface FoundDisk {
    * The job whose copy it is; absent for a disk of its own.
    */
   replicaOf?: string;
+  /**
+   * When the newest snapshot of a volume without a uid was taken.
+   */
+  snapshotTime?: string;
+  /**
+   * A volume without a uid was written after its newest snapshot, or has none.
+   */
+  modified?: boolean;
 }
 
 /**
@@ -2095,6 +2103,12 @@ export interface GuestSource {
    * A Guest whose newest replicated copy is on the guest's node. No default.
    */
   copyOf?: string;
+  /**
+   * The software that has run the machine so far, such as Proxmox VE. The guest gets no node until kubectl quorate adopt
+   * confirms that it is off there. No volume starts empty: one without an image is the existing ZFS dataset
+   * vm-<vmid>-<name> on initialNodeName, which is adopted in place. No default.
+   */
+  importedFrom?: string;
 }
 
 /**
@@ -2160,6 +2174,11 @@ export interface GuestVolume {
    * Size with its unit, for example 8Gi. It cannot shrink. Raise it to grow the volume, also while the guest runs.
    */
   size: string;
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host. It becomes the content of the new volume,
+   * and is not read again. Default: machine.image for the volume to boot from; others start empty.
+   */
+  image?: string;
   /**
    * Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those
    * without it are not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at
@@ -2262,6 +2281,11 @@ export interface GuestMachine {
    * which for a new guest is the newest that all nodes share.
    */
   machineType?: string;
+  /**
+   * The SMBIOS UUID, by which licences and inventories know a machine. A change takes effect at the next start. Default:
+   * the one in status.hardware, which for a new guest is random.
+   */
+  uuid?: string;
   /**
    * CD drives, each with an image in it. Default: none.
    */

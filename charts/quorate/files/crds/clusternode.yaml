@@ -926,6 +926,13 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          snapshotTime:
+                            type: string
+                            format: date-time
+                            description: When the newest snapshot of a volume without a uid was taken.
+                          modified:
+                            type: boolean
+                            description: A volume without a uid was written after its newest snapshot, or has none.
                 sought:
                   title: SoughtOnHost
                   type: object
@@ -1014,6 +1021,13 @@ spec:
                             type: string
                             maxLength: 63
                             description: The job whose copy it is; absent for a disk of its own.
+                          snapshotTime:
+                            type: string
+                            format: date-time
+                            description: When the newest snapshot of a volume without a uid was taken.
+                          modified:
+                            type: boolean
+                            description: A volume without a uid was written after its newest snapshot, or has none.
                 agent:
                   title: AgentStatus
                   type: object

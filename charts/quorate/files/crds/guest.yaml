@@ -230,6 +230,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                           message: not the name of a Guest; write it as kubectl get guests shows it
+                    importedFrom:
+                      type: string
+                      minLength: 1
+                      maxLength: 63
+                      description: >-
+                        The software that has run the machine so far, such as Proxmox VE. The guest gets no node until kubectl quorate adopt confirms
+                        that it is off there. No volume starts empty: one without an image is the existing ZFS dataset vm-<vmid>-<name> on
+                        initialNodeName, which is adopted in place. No default.
                 onBoot:
                   type: boolean
                   default: false
@@ -391,6 +399,16 @@ spec:
                             message: not a whole size of at least 1Mi; write it as in 64Mi or 8Gi
                           - rule: '!self.matches(''^[0-9]+([kMGTPE]|[KMGTPE]i)?$'') || !isQuantity(self) || quantity(self).isLessThan(quantity(''8Pi''))'
                             message: more than a volume can have; write less than 8Pi, such as 8Gi
+                      image:
+                        type: string
+                        minLength: 1
+                        maxLength: 128
+                        description: >-
+                          Name of a GuestImage, or else of a file in the image folder of the host. It becomes the content of the new volume, and is
+                          not read again. Default: machine.image for the volume to boot from; others start empty.
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                            message: not the name of an image; write a name such as debian-13, not a path
                       bootOrder:
                         type: integer
                         format: int32
@@ -645,6 +663,15 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^pc-q35-[a-z0-9.]+$')
                           message: not a machine type with a version; write one of ClusterNode.status.machines.machineTypes, such as pc-q35-7.2
+                    uuid:
+                      type: string
+                      maxLength: 36
+                      description: >-
+                        The SMBIOS UUID, by which licences and inventories know a machine. A change takes effect at the next start. Default: the one
+                        in status.hardware, which for a new guest is random.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$')
+                          message: not a UUID; write it as in 123e4567-e89b-42d3-a456-426614174000
                     cdDrives:
                       type: array
                       maxItems: 4
