@@ -3,7 +3,12 @@
 #   docker build --platform linux/arm64 -t quorate/quorate:0.1.0 -f Containerfile .
 # The first stage runs on the target platform, because it takes Node, koffi and the Debian packages of that architecture.
 ARG BUILDER=node:24-bookworm-slim
+ARG GO=golang:1.26-bookworm
+FROM ${GO} AS go
 FROM ${BUILDER} AS build
+# Builds restic. The certificates are for the module proxy.
+COPY --from=go /usr/local/go /usr/local/go
+COPY --from=go /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci

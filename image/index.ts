@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { QuorateError } from "../lib/errors.ts";
-import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
+import { cacheFolder, type Progress, RESTIC_VERSION, withLock } from "../tools/index.ts";
 import { nodeBinary, programVersion } from "./bundle.ts";
 import { makeBaseLayer, makeProgramLayer, USER_ID, withStaging } from "./layers.ts";
 import { type ImageConfig, type Layer, packLayer, writeArchive } from "./oci.ts";
@@ -87,7 +87,13 @@ const RECIPE = shortHash(
 async function baseLayer(progress: Progress): Promise<Layer> {
   const packages = await resolvePackages();
   const node = statSync(nodeBinary());
-  const key = shortHash(RECIPE, process.version, String(node.size), ...packages.map(({ sha256 }) => sha256));
+  const key = shortHash(
+    RECIPE,
+    RESTIC_VERSION,
+    process.version,
+    String(node.size),
+    ...packages.map(({ sha256 }) => sha256),
+  );
   return cachedLayer(`base-${key}`, async (root) => {
     progress("making the base layer: Debian packages and Node, once");
     await makeBaseLayer(root, packages);
@@ -171,6 +177,6 @@ function shortHash(...parts: (string | Buffer)[]): string {
 }
 
 export { bundleProgram, programVersion } from "./bundle.ts";
-export { makeProgramFolder, withStaging } from "./layers.ts";
+export { copyRestic, makeProgramFolder, withStaging } from "./layers.ts";
 export { digestOf, packLayer } from "./oci.ts";
 export { resolvePackages } from "./packages.ts";

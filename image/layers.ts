@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { resticBinary } from "../tools/index.ts";
 import { bundleProgram, nodeBinary, nodeLicence, writeWrapper } from "./bundle.ts";
 import { controlParagraphs, type DebianPackage, unpackPackages } from "./packages.ts";
 
@@ -38,7 +39,7 @@ const APPLETS = [
   "wget",
 ];
 
-/** The layer below: C and C++ libraries, busybox, Node. Changes only with these. */
+/** The layer below: C and C++ libraries, busybox, Node, restic. Changes only with these. */
 export async function makeBaseLayer(root: string, packages: readonly DebianPackage[]): Promise<void> {
   for (const folder of [
     "usr/bin",
@@ -75,6 +76,14 @@ export async function makeBaseLayer(root: string, packages: readonly DebianPacka
   mkdirSync(join(root, "tmp"), { recursive: true });
   chmodSync(join(root, "tmp"), 0o1777);
   copyNode(join(root, "opt/quorate"));
+  await copyRestic(join(root, "opt/quorate"));
+}
+
+/** Agents run it on their hosts, from the copy of the program folder that they make for the keeper. */
+export async function copyRestic(folder: string): Promise<void> {
+  copyFileSync(await resticBinary(), join(folder, "bin/restic"));
+  chmodSync(join(folder, "bin/restic"), 0o755);
+  copyFileSync(join(import.meta.dirname, "../tools/restic/LICENSE"), join(folder, "bin/restic.LICENSE"));
 }
 
 function copyNode(folder: string): void {

@@ -38,7 +38,7 @@ Architecture: ${architecture}
 Maintainer: The Quorate project
 Installed-Size: ${kibibytes}
 Depends: libc6 (>= 2.28), libstdc++6, systemd, corosync (>= 3.1), iproute2, socat, curl
-Suggests: zfsutils-linux, btrfs-progs, qemu-system-x86, qemu-utils, ovmf, swtpm
+Suggests: zfsutils-linux, btrfs-progs, qemu-system-x86, qemu-utils, ovmf, swtpm, openssh-client, nfs-common, cifs-utils
 Section: admin
 Priority: optional
 Description: Quorate agent for hosts outside Kubernetes

@@ -2,7 +2,15 @@
 import { copyFileSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { buildImage, digestOf, imageConfig, makeProgramFolder, programVersion, withStaging } from "../image/index.ts";
+import {
+  buildImage,
+  copyRestic,
+  digestOf,
+  imageConfig,
+  makeProgramFolder,
+  programVersion,
+  withStaging,
+} from "../image/index.ts";
 import { ensureBinaries, type Progress } from "../tools/index.ts";
 import { writeDeb } from "./deb.ts";
 import { writeKrewPlugin } from "./krew.ts";
@@ -27,7 +35,7 @@ export async function writeRelease(out: string, url: string, progress: Progress)
   await add(await writeNpmArchive(out));
   await withProgram(async (program) => {
     await add(...(await writeKrewPlugin(program, out, url)));
-    await add(await writeDeb(program, out));
+    await add(await writeAgent(program, out));
   });
   await add(await writeImage(out, progress));
   await add(await writeSbom(repository, out));
@@ -37,7 +45,13 @@ export async function writeRelease(out: string, url: string, progress: Progress)
 
 /** Only the agent's Debian package. @returns its path */
 export async function writeAgentPackage(out: string): Promise<string> {
-  return join(out, await withProgram((program) => writeDeb(program, out)));
+  return join(out, await withProgram((program) => writeAgent(program, out)));
+}
+
+/** Only the agent needs restic, so the plugin is packed before this. */
+async function writeAgent(program: string, out: string): Promise<string> {
+  await copyRestic(program);
+  return writeDeb(program, out);
 }
 
 /** Runs `work` with a folder that has the program, Node and the agent's unit. */

@@ -2,8 +2,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { programVersion, resolvePackages } from "../image/index.ts";
+import { RESTIC_VERSION } from "../tools/index.ts";
 
-/** CycloneDX: the npm packages of the program, Node among them, and the Debian packages of the image. @returns the name of the file in `out` */
+/** CycloneDX: the npm packages of the program, Node among them, restic, and the Debian packages of the image. @returns the name of the file in `out` */
 export async function writeSbom(repository: string, out: string): Promise<string> {
   const args = ["sbom", "--sbom-format=cyclonedx", "--sbom-type=application", "--omit=dev", "--package-lock-only"];
   const { stdout } = await execa("npm", args, { cwd: repository, timeout: 300_000 });
@@ -19,6 +20,8 @@ export async function writeSbom(repository: string, out: string): Promise<string
     const hashes = [{ alg: "SHA-256", content: sha256 }];
     sbom.components.push({ "bom-ref": purl, type: "library", name, version, purl, hashes });
   }
+  const purl = `pkg:golang/github.com/restic/restic@v${RESTIC_VERSION}`;
+  sbom.components.push({ "bom-ref": purl, type: "application", name: "restic", version: RESTIC_VERSION, purl });
   const name = `quorate-${programVersion()}.cdx.json`;
   writeFileSync(join(out, name), `${JSON.stringify(sbom, undefined, 2)}\n`);
   return name;

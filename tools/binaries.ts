@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { QuorateError } from "../lib/errors.ts";
 import { cacheFolder } from "./cache.ts";
 import { KUBERNETES_VERSION, TOOLS, type Tool, type ToolName } from "./catalogue.ts";
-import { BUNDLES, CONDA_CLIENTS, fetchBundle } from "./conda-forge.ts";
+import { BUNDLES, CONDA_CLIENTS, fetchBundle, SERVERS } from "./conda-forge.ts";
 import { withLock } from "./lock.ts";
 
 export type Progress = (line: string) => void;
@@ -22,15 +22,34 @@ const fromCondaForge = new Map<ToolName, string>();
 
 /**
  * Takes from conda-forge what it has of the programs that would have to be built, if micromamba, mamba or conda is on the PATH. This process
- * then finds them first. For people who wait for a lab; tests do not call it.
+ * then finds them first. For people who wait for a lab, and for restic, whose version is the same there.
  */
 export async function preferCondaForge(names: readonly ToolName[], progress: Progress): Promise<void> {
-  const client = CONDA_CLIENTS.map((name) => inPath(name)).find((path) => path !== undefined);
+  const client = condaClient();
   for (const bundle of BUNDLES) {
     if (!names.some((name) => bundle.programs.includes(name) && findBinary(name) === undefined)) continue;
     const folder = await fetchBundle(bundle, client, progress);
     if (folder !== undefined) for (const name of bundle.programs) fromCondaForge.set(name, join(folder, name));
   }
+}
+
+const toStderr: Progress = (line) => process.stderr.write(`${line}\n`);
+
+/** The pinned restic, statically linked: from conda-forge where a client is installed, else built with Go. */
+export async function resticBinary(progress = toStderr): Promise<string> {
+  await preferCondaForge(["restic"], progress);
+  return (await ensureBinaries(["restic"], progress)).restic;
+}
+
+/** @throws QuorateError ToolMissing */
+export async function serverBinary(name: keyof typeof SERVERS): Promise<string> {
+  const folder = await fetchBundle(SERVERS[name], condaClient(), toStderr);
+  if (folder !== undefined) return join(folder, name);
+  throw new QuorateError("ToolMissing", `${SERVERS[name].name} comes from conda-forge; put micromamba on the PATH`);
+}
+
+function condaClient(): string | undefined {
+  return CONDA_CLIENTS.map((name) => inPath(name)).find((path) => path !== undefined);
 }
 
 /** The minor version of a program of Kubernetes: 36 for v1.36.3. */
@@ -48,7 +67,7 @@ export async function kubernetesMinor(name: ToolName, path: string): Promise<num
  */
 export async function ensureBinaries<N extends ToolName>(
   names: readonly N[],
-  progress: Progress = (line) => process.stderr.write(`${line}\n`),
+  progress: Progress = toStderr,
 ): Promise<Record<N, string>> {
   const missing = names.filter((name) => findBinary(name) === undefined);
   for (const [index, name] of missing.entries()) {

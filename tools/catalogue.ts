@@ -13,6 +13,9 @@ export interface Tool {
 
 export const KUBERNETES_VERSION = "v1.36.3";
 
+/** The restic that ships with the agent. The same as in tools/restic/go.mod. */
+export const RESTIC_VERSION = "0.18.1";
+
 function kubernetes(name: string): Tool {
   const version = "k8s.io/component-base/version";
   const [major = "", minor = ""] = KUBERNETES_VERSION.slice(1).split(".");
@@ -47,6 +50,7 @@ export const TOOLS = {
   // In a module of its own: what it needs more than the others would have them all built again.
   "kube-proxy": { ...kubernetes("kube-proxy"), module: "kube-proxy" },
   helm: { module: "helm", package: "helm.sh/helm/v4/cmd/helm" },
+  restic: { module: "restic", package: "github.com/restic/restic/cmd/restic" },
   containerd: containerd("containerd"),
   "containerd-shim-runc-v2": containerd("containerd-shim-runc-v2"),
   ctr: containerd("ctr"),

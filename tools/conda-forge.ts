@@ -1,18 +1,18 @@
-/** Programs from conda-forge, which spare the first demo most of its builds. Tests never use them: their Kubernetes is older than the pinned one. */
+/** Programs from conda-forge, which spare the first demo most of its builds. Tests never use its Kubernetes, which is older than the pinned one. */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "./cache.ts";
-import { CNI_PLUGINS, type ToolName } from "./catalogue.ts";
+import { CNI_PLUGINS, RESTIC_VERSION, type ToolName } from "./catalogue.ts";
 import { withLock } from "./lock.ts";
 
 /** Programs that are taken together or not at all: a kubelet must not be newer than its API server. */
-export interface Bundle {
+export interface Bundle<Name extends string = ToolName> {
   readonly name: string;
   readonly version: string;
   readonly packages: readonly string[];
   /** Where the packages put the programs, below the prefix. */
   readonly folder: string;
-  readonly programs: readonly ToolName[];
+  readonly programs: readonly Name[];
 }
 
 /** conda-forge has no containerd, and its etcd is too old for this Kubernetes. */
@@ -26,7 +26,14 @@ export const BUNDLES: readonly Bundle[] = [
   },
   { name: "Helm", version: "4.2.0", packages: ["kubernetes-helm"], folder: "bin", programs: ["helm"] },
   { name: "CNI", version: "1.3.0", packages: ["cni-plugins"], folder: "lib/cni", programs: CNI_PLUGINS },
+  { name: "restic", version: RESTIC_VERSION, packages: ["restic"], folder: "bin", programs: ["restic"] },
 ];
+
+/** Servers for the long tests of backups: S3, and SFTP and REST. They are too large to build. */
+export const SERVERS = {
+  weed: { name: "SeaweedFS", version: "4.18", packages: ["seaweedfs"], folder: "bin", programs: ["weed"] },
+  rclone: { name: "rclone", version: "1.73.3", packages: ["rclone"], folder: "bin", programs: ["rclone"] },
+} satisfies Record<string, Bundle<string>>;
 
 export const CONDA_CLIENTS = ["micromamba", "mamba", "conda"];
 
@@ -39,7 +46,7 @@ const FETCH_TIMEOUT_MS = 15 * 60_000;
  * @returns undefined when the bundle cannot be had; `progress` is told why.
  */
 export async function fetchBundle(
-  bundle: Bundle,
+  bundle: Bundle<string>,
   client: string | undefined,
   progress: (line: string) => void,
 ): Promise<string | undefined> {
