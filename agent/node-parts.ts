@@ -1,4 +1,5 @@
 import { EventRecorder } from "../kube/index.ts";
+import { NodeBackups } from "./backups/index.ts";
 import { NodeCaches } from "./caches.ts";
 import { Seeds } from "./cloud-init/index.ts";
 import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
@@ -32,7 +33,7 @@ import { ShutdownWatch } from "./shutdown/index.ts";
 import { nodeSnapshots } from "./snapshots/index.ts";
 import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages } from "./storage/index.ts";
-import { KeeperCare } from "./watchdog/index.ts";
+import { KeeperCare, programOnHost } from "./watchdog/index.ts";
 
 /** Functions of the LRM that the parts need. The LRM begins after them. */
 export interface PartsOptions extends NodeAgentOptions {
@@ -182,7 +183,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   });
   const sleep = sleepWatch(given, parts, drivers);
   // Branches are made when a copy is received, and when a guest starts from copies.
-  const news = () => [replication.branchesKept, snapshots.sets.restores, guests.here()];
+  const news = () => [replication.branchesKept, snapshots.restores(), guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
   const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, sleep };
   return { ...others, storages, drivers, media, ...made };
@@ -207,17 +208,25 @@ function snapshotParts(
   given: { caches: NodeCaches; storages: Storages; drivers: Guests; guests: GuestWatch; replication: NodeReplication },
   owner: () => GuestOwner,
 ) {
+  const sendLast: NodeReplication["sendLast"] = (guest, signal) =>
+    given.replication.sendLast(given.guests.latest(guest), signal);
   const snapshots = nodeSnapshots({
     ...{ ...options, ...given },
     turns: (vmid) => SourceTurns.of(options.host, vmid),
-    sendLast: (guest, signal) => given.replication.sendLast(given.guests.latest(guest), signal),
+    sendLast,
     claim: (name, of) => given.replication.claimForSet(name, of),
     owner,
+    fromBackup: (guest, signal) => backups.fill(guest, signal),
+  });
+  const backups: NodeBackups = new NodeBackups({
+    ...{ ...options, ...given, owner, sendLast, sets: snapshots.sets },
+    restic: `${programOnHost(options.release)}/bin/restic`,
+    claim: (name) => given.replication.claimForSet(name, "backup"),
   });
   const run = async (signal: AbortSignal) => {
-    await Promise.all([snapshots.run(signal), watchDrills({ ...options, ...given }, signal)]);
+    await Promise.all([snapshots.run(signal), backups.run(signal), watchDrills({ ...options, ...given }, signal)]);
   };
-  return { ...snapshots, run };
+  return { ...snapshots, run, restores: () => snapshots.sets.restores + backups.restores };
 }
 
 function membershipParts(

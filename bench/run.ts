@@ -5,6 +5,7 @@ import { whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { whyNoLab } from "../lab/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import { atRest } from "./at-rest.ts";
+import { backups } from "./backups.ts";
 import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
@@ -55,6 +56,10 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   many-guests      guests by the policies of examples/many-guests, likewise: they are applied, a node is removed, policies are edited; requests
                    and memory of each step
       --guests N       how many [300]
+  backups          the second backup of a disk, beside restic on the whole file and the storage's own send, in TMPDIR (root; minutes)
+      --full N         MiB of data in the smaller disk on btrfs; the larger has ten times as much, and those on zfs-fuse a tenth [1024]
+      --delta N        MiB that are changed [10]
+      --runs N         medians of so many changes [3]
   replication-btrfs   Insecure and Secure runs beside a raw pipe, an ssh pipe and btrbk, between two files in TMPDIR (root; minutes)
       --runs N         medians of so many rounds [5 here]
       --full N         MiB of the volume [1024]
@@ -168,6 +173,7 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
       ...(values.profile === undefined ? {} : { profile: values.profile }),
     });
   },
+  backups: () => backups({ fullMib: count("full"), deltaMib: count("delta"), runs: count("runs", 3) }),
   "replication-btrfs": () => replication({ type: "Btrfs", ...copying() }),
   "replication-zfs": () => {
     if (positionals.length > 0) return replication({ type: "ZFS", ...copying() });

@@ -1,6 +1,7 @@
 import { EventRecorder, type KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import type { Logger } from "../lib/log.ts";
+import { backupsController, showBackups } from "./backups/index.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
@@ -49,6 +50,7 @@ export type ControllerName =
   | "certificates"
   | "storages"
   | "resilience"
+  | "backups"
   | "console"
   | "drain"
   | "snapshots"
@@ -63,6 +65,7 @@ const ALL: readonly ControllerName[] = [
   "certificates",
   "storages",
   "resilience",
+  "backups",
   "console",
   "drain",
   "snapshots",
@@ -119,6 +122,7 @@ export class Controllers {
       ...(only.includes("images")
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),
+      ...(only.includes("backups") ? [runController(backupsController(), parts)] : []),
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
       ...(only.includes("snapshots")
         ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
@@ -134,12 +138,14 @@ export class Controllers {
           ]
         : []),
     ]);
+    const hideBackups = showBackups(this.#caches);
     const hidePolicies = showPolicies(this.#caches);
     const hideDrills = showDrills(() => this.#caches.failoverTests.list());
     try {
       await (only.includes("ha") ? this.#crm.lead(leadership) : aborted(signal));
     } finally {
       hideCopies();
+      hideBackups();
       hidePolicies();
       hideDrills();
       await Promise.all(running.map((each) => each.stop()));

@@ -210,7 +210,7 @@ spec:
                   minProperties: 1
                   maxProperties: 1
                   description: >-
-                    Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty. Without
+                    Where a new guest gets its first disks from, in place of machine.image. Volumes that the source lacks start empty. Without
                     effect once the guest has run. Default: none.
                   properties:
                     snapshotName:
@@ -220,6 +220,31 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                           message: not the name of a GuestSnapshot; write it as kubectl get guestsnapshots shows it
+                    backup:
+                      title: GuestBackupSource
+                      type: object
+                      required: [storeName]
+                      description: A backup. A Restore writes this for you. No default.
+                      properties:
+                        storeName:
+                          type: string
+                          maxLength: 63
+                          description: The BackupStore.
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                              message: not the name of a BackupStore; write it as kubectl quorate backup list shows it
+                        id:
+                          type: string
+                          minLength: 8
+                          maxLength: 64
+                          description: "The status.id of a Backup. Default: the newest backup of guestName."
+                        guestName:
+                          type: string
+                          maxLength: 63
+                          description: "Whose newest backup it is, without id. Default: the guest of this name."
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                              message: not the name of a Guest; write it as kubectl quorate backup list shows it
                     copyOf:
                       type: string
                       maxLength: 40
@@ -1094,7 +1119,7 @@ spec:
                     dataTime:
                       type: string
                       format: date-time
-                      description: When the snapshot or copy was taken.
+                      description: When the snapshot, copy or backup was taken.
                 lock:
                   type: string
                   maxLength: 63

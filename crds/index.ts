@@ -4,6 +4,9 @@
  */
 import type { ResourceType } from "./resource.ts";
 import type {
+  Backup,
+  BackupPolicy,
+  BackupStore,
   Cluster,
   ClusterNode,
   ConsoleSession,
@@ -20,10 +23,21 @@ import type {
   RecoveryPoint,
   ReplicationJob,
   ReplicationPolicy,
+  Restore,
   SnapshotPolicy,
 } from "./types.ts";
 
 export { ADOPT_ANNOTATION, ADOPTED, beginAnew, decidedOf, isAdopted } from "./adoption.ts";
+export {
+  BACKUP_IN_USE_LABEL,
+  backedUpVolumes,
+  hasEnded,
+  inPhase,
+  notesOf,
+  REFRESH_ANNOTATION,
+  RESTORE_ANNOTATION,
+  reachesStore,
+} from "./backups.ts";
 export { conditionOf, type Finding, findCondition } from "./conditions.ts";
 export { SESSION_LIMIT_MS } from "./console-session.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
@@ -185,6 +199,10 @@ export const SNAPSHOT_POLICIES: ResourceType<SnapshotPolicy> = namespaced("Snaps
 export const FAILOVER_TESTS: ResourceType<FailoverTest> = namespaced("FailoverTest", "failovertests");
 export const HA_POLICIES: ResourceType<HAPolicy> = namespaced("HAPolicy", "hapolicies");
 export const MIGRATIONS: ResourceType<Migration> = namespaced("Migration", "migrations");
+export const BACKUP_STORES: ResourceType<BackupStore> = namespaced("BackupStore", "backupstores");
+export const BACKUP_POLICIES: ResourceType<BackupPolicy> = namespaced("BackupPolicy", "backuppolicies");
+export const BACKUPS: ResourceType<Backup> = namespaced("Backup", "backups");
+export const RESTORES: ResourceType<Restore> = namespaced("Restore", "restores");
 export const CONSOLE_SESSIONS: ResourceType<ConsoleSession> = namespaced("ConsoleSession", "consolesessions");
 
 function namespaced(

@@ -93,6 +93,10 @@ const files = [
   "hapolicy",
   "migration",
   "consolesession",
+  "backupstore",
+  "backuppolicy",
+  "backup",
+  "restore",
 ] as const;
 
 /** All definitions, read and parsed anew with each call. Needs the files of this folder, which the bundle does not hold. */

@@ -2036,7 +2036,7 @@ export interface GuestSpec {
    */
   runStrategy?: RunStrategy;
   /**
-   * Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
+   * Where a new guest gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
    * Without effect once the guest has run. Default: none.
    */
   source?: GuestSource;
@@ -2091,7 +2091,7 @@ export type RunStrategy = "Always" | "Halted" | "Manual";
 export const RunStrategy = ["Always", "Halted", "Manual"] as const;
 
 /**
- * Where a new machine gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
+ * Where a new guest gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
  * Without effect once the guest has run. Default: none.
  */
 export interface GuestSource {
@@ -2099,6 +2099,10 @@ export interface GuestSource {
    * A GuestSnapshot that is on the guest's node (see initialNodeName). No default.
    */
   snapshotName?: string;
+  /**
+   * A backup. A Restore writes this for you. No default.
+   */
+  backup?: GuestBackupSource;
   /**
    * A Guest whose newest replicated copy is on the guest's node. No default.
    */
@@ -2109,6 +2113,24 @@ export interface GuestSource {
    * vm-<vmid>-<name> on initialNodeName, which is adopted in place. No default.
    */
   importedFrom?: string;
+}
+
+/**
+ * A backup. A Restore writes this for you. No default.
+ */
+export interface GuestBackupSource {
+  /**
+   * The BackupStore.
+   */
+  storeName: string;
+  /**
+   * The status.id of a Backup. Default: the newest backup of guestName.
+   */
+  id?: string;
+  /**
+   * Whose newest backup it is, without id. Default: the guest of this name.
+   */
+  guestName?: string;
 }
 
 /**
@@ -2833,7 +2855,7 @@ export interface GuestSourceStatus {
    */
   message?: string;
   /**
-   * When the snapshot or copy was taken.
+   * When the snapshot, copy or backup was taken.
    */
   dataTime?: string;
 }
@@ -4542,8 +4564,8 @@ export interface SnapshotPolicyStatus {
 }
 
 /**
- * A drill. It starts a clone of a machine's newest copy, waits until that is ready, records the result, and removes
- * the clone. The real guest is not touched.
+ * A drill. It starts a clone of a machine's newest copy or backup, waits until that is ready, records the result, and
+ * removes the clone. The real guest is not touched.
  */
 export interface FailoverTest {
   apiVersion: "quorate.dev/v1alpha1";
@@ -4568,7 +4590,11 @@ export interface FailoverTestSpec {
    */
   guestName: string;
   /**
-   * The node on which the clone runs. Default: the one with the newest copy.
+   * Test the guest's newest backup in this BackupStore. Default: none, its newest copy is tested.
+   */
+  backupStoreName?: string;
+  /**
+   * The node on which the clone runs. Default: the one with the newest copy, or any that reaches the store.
    */
   nodeName?: string;
   /**
@@ -4719,7 +4745,7 @@ export interface EndedDrill {
    */
   seconds: number;
   /**
-   * Age of the copy when the drill began.
+   * Age of the copy or backup when the drill began.
    */
   dataAgeSeconds?: number;
 }
@@ -5056,3 +5082,562 @@ export interface ConsoleSessionStatus {
    */
   conditions?: Condition[];
 }
+
+/**
+ * A restic repository outside the cluster. It is created if there is none. Deleting this object leaves the repository
+ * as it is.
+ */
+export interface BackupStore {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "BackupStore";
+  /**
+   * Where the repository is, and how it is verified.
+   */
+  spec: BackupStoreSpec;
+  /**
+   * Written by the controllers and by the agent of nodeName.
+   */
+  status?: BackupStoreStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Where the repository is, and how it is verified.
+ */
+export interface BackupStoreSpec {
+  /**
+   * A bucket. The Secret needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Default: another kind of store.
+   */
+  s3?: S3Store;
+  /**
+   * A folder on an SSH server. The Secret needs ssh-privatekey and known_hosts. Default: another kind of store.
+   */
+  sftp?: SFTPStore;
+  /**
+   * A server with restic's REST protocol. The Secret may have RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD. Default:
+   * another kind of store.
+   */
+  rest?: RESTStore;
+  /**
+   * A folder of the hosts, or of a share that they mount only around a run. Default: another kind of store.
+   */
+  folder?: FolderStore;
+  /**
+   * The Secret with RESTIC_PASSWORD, the store's credentials, and ca.crt for a private authority. Keep a copy outside
+   * the cluster.
+   */
+  secretName: string;
+  /**
+   * The nodes that reach the store. Default: all.
+   */
+  nodeNames?: string[];
+  /**
+   * Checks the structure of the repository, and reads a share of its data. Default: 10 % each Sunday.
+   */
+  verification: StoreVerification;
+}
+
+/**
+ * A bucket. The Secret needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Default: another kind of store.
+ */
+export interface S3Store {
+  /**
+   * Endpoint, bucket and prefix, as in https://s3.example.com/backups/lab.
+   */
+  url: string;
+  /**
+   * Region of the bucket. Default: as the server says.
+   */
+  region?: string;
+}
+
+/**
+ * A folder on an SSH server. The Secret needs ssh-privatekey and known_hosts. Default: another kind of store.
+ */
+export interface SFTPStore {
+  /**
+   * Name or address of the server.
+   */
+  host: string;
+  /**
+   * Its port. Default 22.
+   */
+  port?: number;
+  /**
+   * The user to sign in as.
+   */
+  user: string;
+  /**
+   * Absolute path of the repository on the server.
+   */
+  path: string;
+}
+
+/**
+ * A server with restic's REST protocol. The Secret may have RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD. Default:
+ * another kind of store.
+ */
+export interface RESTStore {
+  /**
+   * URL of the repository.
+   */
+  url: string;
+}
+
+/**
+ * A folder of the hosts, or of a share that they mount only around a run. Default: another kind of store.
+ */
+export interface FolderStore {
+  /**
+   * The NFS share that has the folder. The hosts need mount.nfs. Default: none.
+   */
+  nfs?: NFSShare;
+  /**
+   * The CIFS (SMB) share that has the folder. The Secret needs username and password, and may have domain. The hosts
+   * need mount.cifs. Default: none.
+   */
+  cifs?: CIFSShare;
+  /**
+   * Path of the repository in the share, or else on the host, where all nodes in nodeNames must see the same folder.
+   */
+  path: string;
+}
+
+/**
+ * The NFS share that has the folder. The hosts need mount.nfs. Default: none.
+ */
+export interface NFSShare {
+  /**
+   * Name or address of the server.
+   */
+  server: string;
+  /**
+   * The path that the server exports.
+   */
+  export: string;
+  /**
+   * Version of the protocol, in quotes. Default: the highest that both sides have.
+   */
+  version?: NFSVersion;
+}
+
+/**
+ * Version of the protocol, in quotes. Default: the highest that both sides have.
+ */
+export type NFSVersion = "3" | "4.0" | "4.1" | "4.2";
+export const NFSVersion = ["3", "4.0", "4.1", "4.2"] as const;
+
+/**
+ * The CIFS (SMB) share that has the folder. The Secret needs username and password, and may have domain. The hosts
+ * need mount.cifs. Default: none.
+ */
+export interface CIFSShare {
+  /**
+   * Name or address of the server.
+   */
+  server: string;
+  /**
+   * Name of the share.
+   */
+  share: string;
+}
+
+/**
+ * Checks the structure of the repository, and reads a share of its data. Default: 10 % each Sunday.
+ */
+export interface StoreVerification {
+  /**
+   * When, a calendar event. Default sun 05:00.
+   */
+  schedule: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * The random share of the data that is read. Default 10.
+   */
+  dataPercent: number;
+}
+
+/**
+ * Written by the controllers and by the agent of nodeName.
+ */
+export interface BackupStoreStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * The node that lists, cleans and verifies the repository.
+   */
+  nodeName?: string;
+  /**
+   * Changes whenever that node is to look at the repository.
+   */
+  request?: string;
+  /**
+   * The last request that it has answered.
+   */
+  servedRequest?: string;
+  /**
+   * Id of the repository. Once it is known, a missing repository is not created again.
+   */
+  repositoryId?: string;
+  /**
+   * How many complete backups it has.
+   */
+  backups?: number;
+  /**
+   * When unused data were last removed.
+   */
+  lastPruneTime?: string;
+  /**
+   * When a verification last passed.
+   */
+  lastVerificationTime?: string;
+  /**
+   * When a verification last came to a result.
+   */
+  lastVerificationAttemptTime?: string;
+  /**
+   * When the next one is due.
+   */
+  nextVerificationTime?: string;
+  /**
+   * Ready: the repository can be opened. Verified: the last verification found no errors.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Backs up all guests with certain labels by a schedule, and removes its old backups. Deleting it removes none.
+ */
+export interface BackupPolicy {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "BackupPolicy";
+  /**
+   * Which guests are backed up, where and when.
+   */
+  spec: BackupPolicySpec;
+  /**
+   * Written by the controllers.
+   */
+  status?: BackupPolicyStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Which guests are backed up, where and when.
+ */
+export interface BackupPolicySpec {
+  /**
+   * Labels of the Guests that it is for. {} selects all of the namespace. Several policies may select one guest.
+   */
+  guestSelector: LabelSelector;
+  /**
+   * The BackupStore.
+   */
+  storeName: string;
+  /**
+   * When it runs, a calendar event such as "02:00", "sat 03:00" or "*-*-01 04:00". Missed runs are made up for by one.
+   * Default 02:00.
+   */
+  schedule: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * What any rule keeps stays, and so does the newest backup of each guest. Default: all are kept.
+   */
+  retention?: BackupRetention;
+  /**
+   * Bytes that each backup may upload in a second, with the unit, for example 50M. Default: no limit.
+   */
+  bandwidth?: string;
+  /**
+   * No backups are begun. Default false.
+   */
+  suspend: boolean;
+}
+
+/**
+ * What any rule keeps stays, and so does the newest backup of each guest. Default: all are kept.
+ */
+export interface BackupRetention {
+  /**
+   * The newest so many. Default: none.
+   */
+  last?: number;
+  /**
+   * The newest of each of so many days that have one. Default: none.
+   */
+  daily?: number;
+  /**
+   * The same for weeks. Default: none.
+   */
+  weekly?: number;
+  /**
+   * The same for months. Default: none.
+   */
+  monthly?: number;
+  /**
+   * The same for years. Default: none.
+   */
+  yearly?: number;
+}
+
+/**
+ * Written by the controllers.
+ */
+export interface BackupPolicyStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * How many guests it selects.
+   */
+  guests?: number;
+  /**
+   * When it was last due.
+   */
+  lastScheduleTime?: string;
+  /**
+   * When it is due next.
+   */
+  nextScheduleTime?: string;
+  /**
+   * Ready: it can run, and the last backup of each guest succeeded.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * One backup of a guest. Create it to make one. Each complete backup in a store has one, which is recreated if it is
+ * deleted.
+ */
+export interface Backup {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "Backup";
+  /**
+   * What is backed up. Only state can be changed.
+   */
+  spec: BackupSpec;
+  /**
+   * Written by the controllers and by the agent of nodeName, in turns.
+   */
+  status?: BackupStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * What is backed up. Only state can be changed.
+ */
+export interface BackupSpec {
+  /**
+   * The Guest.
+   */
+  guestName: string;
+  /**
+   * The BackupStore.
+   */
+  storeName: string;
+  /**
+   * The BackupPolicy whose retention applies. Default: none, so it stays until it is discarded.
+   */
+  policyName?: string;
+  /**
+   * Set by an agent for a backup that it found in the store. Default: a new backup is made.
+   */
+  id?: string;
+  /**
+   * Bytes that it may upload in a second, with the unit, for example 50M. Default: no limit.
+   */
+  bandwidth?: string;
+  /**
+   * Discarded removes it from the store for good. Default Kept.
+   */
+  state: BackupState;
+}
+
+/**
+ * Discarded removes it from the store for good. Default Kept.
+ */
+export type BackupState = "Kept" | "Discarded";
+export const BackupState = ["Kept", "Discarded"] as const;
+
+/**
+ * Written by the controllers and by the agent of nodeName, in turns.
+ */
+export interface BackupStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Snapshotting: on the guest's node. Waiting: for a copy to have the snapshot. Running: it is read and uploaded.
+   */
+  phase?: BackupPhase;
+  /**
+   * The node that works on it.
+   */
+  nodeName?: string;
+  /**
+   * The snapshot of the guest's volumes that it is read from.
+   */
+  snapshotName?: string;
+  /**
+   * Id of its snapshot in the restic repository.
+   */
+  id?: string;
+  /**
+   * The namespace of the cluster that made it, if that is another one.
+   */
+  origin?: string;
+  /**
+   * It has what the guest wrote until this time.
+   */
+  dataTime?: string;
+  /**
+   * When it was completed or failed.
+   */
+  completionTime?: string;
+  /**
+   * The size of its disks.
+   */
+  diskBytes?: number;
+  /**
+   * How much of them was read.
+   */
+  readBytes?: number;
+  /**
+   * By how much the repository grew.
+   */
+  addedBytes?: number;
+  /**
+   * How far it is. Refreshed every few seconds while it runs.
+   */
+  progress?: BackupProgress;
+  /**
+   * Ready: it is complete.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Snapshotting: on the guest's node. Waiting: for a copy to have the snapshot. Running: it is read and uploaded.
+ */
+export type BackupPhase = "Pending" | "Snapshotting" | "Waiting" | "Running" | "Completed" | "Failed";
+export const BackupPhase = ["Pending", "Snapshotting", "Waiting", "Running", "Completed", "Failed"] as const;
+
+/**
+ * How far it is. Refreshed every few seconds while it runs.
+ */
+export interface BackupProgress {
+  /**
+   * Bytes done.
+   */
+  bytes?: number;
+  /**
+   * Bytes in all.
+   */
+  total?: number;
+  /**
+   * Rate.
+   */
+  bytesPerSecond?: number;
+  /**
+   * Seconds that it will still take at that rate.
+   */
+  etaSeconds?: number;
+}
+
+/**
+ * Brings a backup back, once: as a new Guest, or into a stopped one.
+ */
+export interface Restore {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "Restore";
+  /**
+   * It cannot be changed.
+   */
+  spec: RestoreSpec;
+  /**
+   * Written by the controllers and by the agent of nodeName, in turns.
+   */
+  status?: RestoreStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * It cannot be changed.
+ */
+export interface RestoreSpec {
+  /**
+   * The Backup.
+   */
+  backupName: string;
+  /**
+   * The Guest. Default: the one that was backed up.
+   */
+  guestName?: string;
+  /**
+   * Replaces the disks of an existing Guest, and keeps the present ones as RecoveryPoints. Without it, the Guest must
+   * not exist. Default false.
+   */
+  inPlace: boolean;
+  /**
+   * Node of a new Guest. Default: as for any new guest.
+   */
+  nodeName?: string;
+  /**
+   * Storage of all volumes of a new Guest. Default: those that they had.
+   */
+  storageName?: string;
+}
+
+/**
+ * Written by the controllers and by the agent of nodeName, in turns.
+ */
+export interface RestoreStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Preparing: the guest's definition is read from the store.
+   */
+  phase?: RestorePhase;
+  /**
+   * The Guest that gets the disks.
+   */
+  guestName?: string;
+  /**
+   * The node that works on it.
+   */
+  nodeName?: string;
+  /**
+   * The Guest as the backup has it, in JSON.
+   */
+  definition?: string;
+  /**
+   * When it was completed or failed.
+   */
+  completionTime?: string;
+  /**
+   * How far it is. Refreshed every few seconds while it runs.
+   */
+  progress?: BackupProgress;
+  /**
+   * Ready: the guest has the disks of the backup.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Preparing: the guest's definition is read from the store.
+ */
+export type RestorePhase = "Pending" | "Preparing" | "Running" | "Completed" | "Failed";
+export const RestorePhase = ["Pending", "Preparing", "Running", "Completed", "Failed"] as const;

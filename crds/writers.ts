@@ -2,6 +2,8 @@
  * The table of writers: which controller or agent writes which fields of which kind, under which field manager. Each field has one writer.
  * Writes that are not in the table are refused (`controllers/runtime/execute.ts`). The table in docs/reference/writers.md is made of this one.
  */
+
+import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./backups.ts";
 import { REQUEST_ANNOTATION } from "./lifecycle.ts";
 import {
   HOST_OFF_ANNOTATION,
@@ -24,6 +26,7 @@ export const MANAGERS = {
   resilience: "quorate-resilience",
   policies: "quorate-policies",
   images: "quorate-images",
+  backups: "quorate-backups",
   cloudInit: "quorate-cloud-init",
   console: "quorate-console",
   snapshots: "quorate-snapshots",
@@ -80,6 +83,10 @@ const POLICY_MARKS = [
 ];
 const SNAPSHOTS = { manager: MANAGERS.snapshots, who: "snapshots controller" };
 const DRILLS = { manager: MANAGERS.drills, who: "drills controller, of its clones" };
+const BACKUPS = { manager: MANAGERS.backups, who: "backups controller" };
+const WORKING_AGENT = { manager: AGENT, who: "the agent of status.nodeName" };
+/** Of a Backup or Restore. The controller and the agent write it in turns. */
+const PHASE = [...status("observedGeneration", "phase", "completionTime", "progress"), ...conditions("Ready")];
 const CRM = { manager: MANAGERS.ha, who: "CRM" };
 const OWN_AGENT = { manager: AGENT, who: "the agent of that host" };
 const GUEST_AGENT = { manager: AGENT, who: "the agent of the host that the guest is bound to" };
@@ -257,6 +264,37 @@ export const WRITERS: readonly Writer[] = [
     deletes: true,
   },
   { kind: "Migration", ...CRM, owns: ["status"], deletes: true },
+  {
+    kind: "BackupStore",
+    ...BACKUPS,
+    owns: status("observedGeneration", "nodeName", "request", "nextVerificationTime"),
+    sets: conditions("Ready", "Verified"),
+  },
+  { kind: "BackupStore", ...WORKING_AGENT, owns: ["status"] },
+  { kind: "BackupPolicy", ...BACKUPS, owns: ["status"] },
+  {
+    kind: "Backup",
+    ...BACKUPS,
+    owns: ["spec", `metadata.labels[${BACKUP_IN_USE_LABEL}]`, "status.nodeName"],
+    sets: PHASE,
+    creates: true,
+    deletes: true,
+  },
+  { kind: "Backup", ...WORKING_AGENT, owns: ["status"], creates: true, deletes: true },
+  {
+    kind: "Restore",
+    ...BACKUPS,
+    owns: [annotation(RESTORE_ANNOTATION), ...status("nodeName", "guestName")],
+    sets: PHASE,
+  },
+  { kind: "Restore", ...WORKING_AGENT, owns: ["status"] },
+  {
+    kind: "Guest",
+    ...BACKUPS,
+    owns: [annotation(RESTORE_ANNOTATION)],
+    sets: ["spec", "metadata.labels", annotation("quorate.dev/notes"), "status.hardware"],
+    creates: true,
+  },
   { kind: "ConsoleSession", ...OWN_AGENT, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", manager: MANAGERS.console, who: "console controller", owns: [], deletes: true },
 ];

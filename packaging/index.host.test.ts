@@ -8,7 +8,7 @@ import { execa } from "execa";
 import { load } from "js-yaml";
 import { digestOf, imageConfig, programVersion } from "../image/index.ts";
 import { type ControlPlane, startControlPlane, whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
-import { ensureBinaries } from "../tools/index.ts";
+import { ensureBinaries, RESTIC_VERSION } from "../tools/index.ts";
 import { writeRelease } from "./index.ts";
 
 const repository = join(import.meta.dirname, "..");
@@ -107,6 +107,10 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
     const dpkg = [`--root=${root}`, `--log=${scratch}/dpkg.log`, "--force-depends,script-chrootless,not-root"];
     await run("dpkg", ...dpkg, "--install", released(`quorate-agent_${version.replace("-", "~")}_${architecture}.deb`));
     await use(join(root, "usr/bin"));
+    assert.match(
+      await run(join(root, "usr/lib/quorate/bin/restic"), "version"),
+      new RegExp(`^restic ${RESTIC_VERSION} `),
+    );
     const unit = join(root, "lib/systemd/system/quorate-agent.service");
     await run("systemd-analyze", "verify", `--root=${root}`, "--recursive-errors=no", unit);
     await run("dpkg", ...dpkg, "--purge", "quorate-agent");
@@ -127,7 +131,8 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
   it("the SBOM lists what runs, and no tool of development", () => {
     const { components } = JSON.parse(readFileSync(released(`quorate-${version}.cdx.json`), "utf8"));
     const names = components.map(({ name }: { name: string }) => name);
-    for (const name of ["node", "koffi", "ajv", "libc6", "corosync-qnetd"]) assert.ok(names.includes(name), name);
+    for (const name of ["node", "koffi", "ajv", "libc6", "corosync-qnetd", "restic"])
+      assert.ok(names.includes(name), name);
     assert.equal(names.includes("esbuild"), false);
   });
 });

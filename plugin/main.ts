@@ -1,6 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { CLUSTER_NODES, type DisarmMode } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
+import { addBackups } from "./backups/index.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
 import { confirmOff } from "./confirm-off.ts";
 import { addConnectionFlags, type Connection, objectName, timeoutOption } from "./connection.ts";
@@ -73,6 +74,7 @@ function program(): Command {
     addReplication,
     addRecoveryPoints,
     addDisks,
+    addBackups,
     addSnapshots,
     addUpgrade,
     addConsoles,

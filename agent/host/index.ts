@@ -17,6 +17,7 @@ export {
 export { type HostLock, takeHostLock } from "./host-lock.ts";
 export { localHost } from "./local-host.ts";
 export { ownRelease, type Release } from "./own-release.ts";
+export { PieceReader, type Placeholder, pourPieces, writePlaceholders } from "./pieces.ts";
 export { podHost } from "./pod-host.ts";
 export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";

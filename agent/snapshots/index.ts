@@ -3,4 +3,5 @@ export { takeSet } from "./consistent-set.ts";
 export { runGuestQueue } from "./guest-queue.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";
 export type { SnapshotParts } from "./parts.ts";
+export { journalFile, readJournal, requireNoRestore, writeJournal } from "./restore-journal.ts";
 export { ConsistentSets } from "./sets.ts";

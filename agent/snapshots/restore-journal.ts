@@ -18,21 +18,36 @@ export interface RestoreJournal {
   readonly abandonedInRun?: number;
 }
 
+/** Of a Restore in place. Only a restore that succeeds ends it. */
+interface BackupJournal extends Pick<RestoreJournal, "vmid" | "abandonedInRun"> {
+  /** The uid of the Restore. */
+  readonly restore: string;
+  readonly volumes: readonly Pick<GuestVolume, "volume">[];
+  readonly set?: undefined;
+}
+
+export type AnyJournal = RestoreJournal | BackupJournal;
+
 export function journalFile(vmid: number): string {
   return `${FOLDER}/${vmid}.json`;
 }
 
-export async function readJournal(host: Host, vmid: number): Promise<RestoreJournal | undefined> {
+export async function readJournal(host: Host, vmid: number): Promise<AnyJournal | undefined> {
   const text = await host.readFile(journalFile(vmid));
-  return text === undefined ? undefined : (JSON.parse(text.toString()) as RestoreJournal);
+  return text === undefined ? undefined : (JSON.parse(text.toString()) as AnyJournal);
 }
 
-export async function writeJournal(host: Host, journal: RestoreJournal): Promise<void> {
+export async function writeJournal(host: Host, journal: AnyJournal): Promise<void> {
   await host.writeFileAtomic(journalFile(journal.vmid), `${JSON.stringify(journal)}\n`, { mode: 0o600 });
 }
 
 /** @throws QuorateError Locked */
 export async function requireNoRestore(host: Host, vmid: number): Promise<void> {
-  if ((await host.readFile(journalFile(vmid))) !== undefined)
-    throw new QuorateError("Locked", `the disks of guest ${vmid} are being restored; see kubectl get guestsnapshots`);
+  const journal = await readJournal(host, vmid);
+  if (journal === undefined) return;
+  const remedy =
+    journal.set === undefined
+      ? `restores. If that has failed, restore again, or accept mixed disks by removing ${journalFile(vmid)}`
+      : "guestsnapshots";
+  throw new QuorateError("Locked", `the disks of guest ${vmid} are being restored; see kubectl get ${remedy}`);
 }

@@ -5,7 +5,7 @@ import { vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import type { SnapshotRecords } from "./records.ts";
-import { journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
+import { type AnyJournal, journalFile, type RestoreJournal, readJournal, writeJournal } from "./restore-journal.ts";
 import { say } from "./snapshot-status.ts";
 
 /** @param objects the guest's, as the API server has them now @throws QuorateError a restore has begun, and is not complete yet */
@@ -38,7 +38,7 @@ export async function restoreAsAsked(
   };
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
-  if (left !== undefined && !isAbandoned) await owner().whileStopped(guest.metadata.name, () => complete(left));
+  if (left?.set !== undefined && !isAbandoned) await owner().whileStopped(guest.metadata.name, () => complete(left));
   for (const [i, { status }] of objects.entries()) {
     const { restore } = records.get(status?.snapshotName ?? "") ?? {};
     if (restore !== undefined && restore.request > (status?.restore?.request ?? 0)) await answer(i, restore);
@@ -53,7 +53,7 @@ export async function restoreAsAsked(
       await journalFor(parts, guest, object);
       await owner().whileStopped(guest.metadata.name, async () => complete(await journalFor(parts, guest, object)));
     } catch (error) {
-      if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest))) !== undefined)) throw error;
+      if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest)))?.set !== undefined)) throw error;
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
     }
   }
@@ -67,7 +67,7 @@ export async function restoreAsAsked(
 }
 
 /** A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the mixture here. */
-async function abandon({ host, node, storages }: SnapshotParts, guest: Guest, left: RestoreJournal): Promise<boolean> {
+async function abandon({ host, node, storages }: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
   if (left.abandonedInRun === undefined && (guest.status?.lastNodeName ?? node) === node) return false;
   const runs: number[] = [];
   for (const ref of storages.localVolumes(guest)) {

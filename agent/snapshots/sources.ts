@@ -16,7 +16,7 @@ import type { VolumeRef } from "../storage/index.ts";
 import { runGuestQueue } from "./guest-queue.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { vmidOfSet } from "./records.ts";
-import { requireNoRestore } from "./restore-journal.ts";
+import { journalFile, requireNoRestore } from "./restore-journal.ts";
 
 const FOLDER = "/var/lib/quorate/sources";
 /** The block size of a zvol, to which its size is rounded up. */
@@ -24,6 +24,8 @@ const ZVOL_BLOCK_BYTES = 16_384;
 
 export interface GuestSourcesOptions extends Omit<SnapshotParts, "claim" | "drivers" | "owner" | "sendLast"> {
   readonly guests: Pick<GuestWatch, "here" | "holds">;
+  /** Makes the volumes that `spec.source.backup` has. */
+  readonly fromBackup: (guest: Guest, signal: AbortSignal) => Promise<Pick<Fill, "dataTime" | "filled">>;
 }
 
 /** On the host, for as long as the Guest object exists. It tells what a crash has left, and that finished disks must never be made again. */
@@ -46,6 +48,8 @@ export class GuestSources {
   readonly #options: GuestSourcesOptions;
   /** By the uid of the Guest. */
   readonly #fills = new Map<string, Fill>();
+  /** By the uid of the Guest. A download may take hours, and ends when its Guest is deleted or moved. */
+  readonly #aborts = new Map<string, AbortController>();
 
   constructor(options: GuestSourcesOptions) {
     this.#options = options;
@@ -54,6 +58,8 @@ export class GuestSources {
   run(signal: AbortSignal): Promise<void> {
     const words = () => {
       const guests = this.#options.caches.guests().filter(({ spec }) => spec.source !== undefined);
+      const here = guests.filter(({ status }) => status?.nodeName === this.#options.node);
+      for (const [uid, abort] of this.#aborts) if (!here.some(({ metadata }) => metadata.uid === uid)) abort.abort();
       return new Map([
         ...[...this.#fills.keys()].map((uid) => [uid, "gone"] as const),
         ...guests.map(({ metadata: { uid = "", generation, labels }, status }) => {
@@ -61,7 +67,11 @@ export class GuestSources {
         }),
       ]);
     };
-    const reconcile = (uid: string, stopping: AbortSignal) => this.#reconcile(uid, stopping);
+    const reconcile = (uid: string, stopping: AbortSignal) => {
+      const abort = new AbortController();
+      this.#aborts.set(uid, abort);
+      return this.#reconcile(uid, AbortSignal.any([stopping, abort.signal])).finally(() => this.#aborts.delete(uid));
+    };
     return runGuestQueue(this.#options, { name: "sources", prepare: () => this.#load(), words, reconcile }, signal);
   }
 
@@ -119,7 +129,7 @@ export class GuestSources {
   }
 
   async #fill(guest: Guest, signal: AbortSignal): Promise<Fill> {
-    const { namespace, sets } = this.#options;
+    const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
     const begun = { name, uid, volumes, isDone: false, isTemporary: labels?.[DRILL_LABEL] !== undefined };
@@ -127,6 +137,12 @@ export class GuestSources {
     for (const ref of volumes)
       if ((await this.#storage(ref).inspect([ref]))[0]?.exists === true)
         throw new QuorateError("NameTaken", `volume "${ref.volume}" exists already; to use it, remove spec.source`);
+    // A Restore may give it the vmid of a guest that was removed with half a restore.
+    await host.removeFile(journalFile(vmidOf(guest)));
+    if (guest.spec.source?.backup !== undefined) {
+      const fill = await this.#keep({ ...begun, filled: [], from: [] });
+      return this.#keep({ ...fill, ...(await fromBackup(guest, signal)), isDone: true });
+    }
     const set = await this.#setOf(guest);
     const filled = volumes.map(({ volume }) => volume).filter((name) => set.volumes.some((of) => of.volume === name));
     if (filled.length === 0)
@@ -178,6 +194,9 @@ export class GuestSources {
       throw new QuorateError("NotSupported", "this agent does not know such a source; upgrade it");
     const of = caches.guest(copyOf);
     if (of === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${copyOf}"; correct spec.source`);
+    const shared = volumesOf(of).find(({ storageName }) => storages.of(storageName)?.shared === true);
+    if (shared !== undefined)
+      throw new QuorateError("NotSupported", `volume "${shared.name}" is on a shared storage, which has no copies`);
     return newest(storages.localVolumes(of), `the copy of Guest "${copyOf}"`);
   }
 
@@ -217,11 +236,8 @@ export class GuestSources {
 
   #storage({ storage }: VolumeRef) {
     const driver = this.#options.storages.of(storage);
-    if (driver?.snapshots !== undefined) return driver;
-    throw new QuorateError(
-      "StorageMissing",
-      `spec.source needs ZFS or Btrfs, and this node has no such storage "${storage}"`,
-    );
+    if (driver !== undefined) return driver;
+    throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${this.#options.node}`);
   }
 
   #say(guest: Guest, source: GuestSourceStatus): Promise<Guest> {

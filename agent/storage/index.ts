@@ -1,5 +1,6 @@
 /** Storages of the cluster on this host, and their volumes. A driver is a folder here, and one line in registry.ts. */
 
+export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
@@ -28,6 +29,7 @@ export {
 } from "./names.ts";
 export type { OpenStorage } from "./registry.ts";
 export type { Arrival, Command, Receiving, ReplicationStorage, Step, StreamOf } from "./replication-storage.ts";
+export { openScratch, removeScratch } from "./scratch.ts";
 export { asStamp, nextStamp, type Stamp, stampOfRun } from "./stamp.ts";
 export { inspectVolumes, Storages } from "./storages.ts";
 export { ANY_NODE, type CopyMark, isVersionId, type Version, type VersionRef } from "./version.ts";

@@ -1,2 +1,4 @@
 /** The keeper of the watchdog on this host: installed, armed and asked by the agent. */
+
+export { programOnHost } from "./install.ts";
 export { KeeperCare } from "./keeper-care.ts";

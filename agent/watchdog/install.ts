@@ -38,6 +38,12 @@ const ROOT = "/opt/quorate";
 /** Where the release that runs is on the host. */
 export const KEEPER_PROGRAM = `${ROOT}/current`;
 const VERSIONS = `${ROOT}/versions`;
+
+/** The host's copy of this release. It is there once the keeper is installed. */
+export function programOnHost(release: Release): string {
+  return `${VERSIONS}/${release.version}`;
+}
+
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
 /**
  * The keeper does little and makes little garbage. So it gets no extra threads for garbage collection, and a small heap. The memory stays in use
@@ -71,7 +77,7 @@ export async function installKeeper(
       "InvalidWatchdog",
       `spec.watchdog.device ${JSON.stringify(checked.device)} is not below /dev`,
     );
-  const folder = `${VERSIONS}/${release.version}`;
+  const folder = programOnHost(release);
   const program = [`${folder}/${release.node}`, ...NODE_FLAGS, `${folder}/${release.script}`];
   const command = [...program, "keeper", "--release", release.version];
   const unitText = keeperUnit(command);

@@ -32,6 +32,10 @@ annotations:
     - {kind: HAPolicy, version: v1alpha1, name: hapolicies.quorate.dev, displayName: HA policy, description: "Puts all guests with certain labels under HA"}
     - {kind: Migration, version: v1alpha1, name: migrations.quorate.dev, displayName: Migration, description: "One move of a guest to another node"}
     - {kind: ConsoleSession, version: v1alpha1, name: consolesessions.quorate.dev, displayName: Console session, description: "One connection of a user to a console"}
+    - {kind: BackupStore, version: v1alpha1, name: backupstores.quorate.dev, displayName: Backup store, description: "A restic repository outside the cluster"}
+    - {kind: BackupPolicy, version: v1alpha1, name: backuppolicies.quorate.dev, displayName: Backup policy, description: "Backs up all guests with certain labels"}
+    - {kind: Backup, version: v1alpha1, name: backups.quorate.dev, displayName: Backup, description: "One backup of a guest"}
+    - {kind: Restore, version: v1alpha1, name: restores.quorate.dev, displayName: Restore, description: "Brings a backup back"}
   artifacthub.io/crdsExamples: |
     - apiVersion: quorate.dev/v1alpha1
       kind: Cluster

@@ -42,6 +42,7 @@ export function cloudInitController(parts: {
     reads: {
       clusters: (cluster) => cluster?.metadata.uid ?? "",
       nodes: (node) => node?.metadata.name ?? "",
+      backupStores: (store) => store?.spec.secretName ?? "",
       guests: (guest) => (guest === undefined ? [] : referencesOf(guest)).map((each) => JSON.stringify(each)).join(),
     },
     gather: {
@@ -54,9 +55,10 @@ export function cloudInitController(parts: {
 
 function planAccess(snapshot: Snapshot, releaseNamespace: string, facts: Partial<Facts>): Plan<never, Facts> {
   if (!("role" in facts)) return { needs: ["role", "binding"] };
-  const { namespace, clusters, nodes, guests } = snapshot;
+  const { namespace, clusters, nodes, guests, backupStores } = snapshot;
   const { role, binding } = facts;
-  const references = clusters.length === 0 ? [] : guests.flatMap(referencesOf);
+  const ofStores = backupStores.map(({ spec: { secretName } }): GuestUserData => ({ secretName, key: "" }));
+  const references = clusters.length === 0 ? [] : [...guests.flatMap(referencesOf), ...ofStores];
   const rules = [
     ...ruleFor(
       "secrets",

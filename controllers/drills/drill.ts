@@ -37,18 +37,26 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
   return undefined;
 }
 
-/** The node with the newest copy. */
+/** The node with the newest copy. For a backup, the placement of new guests chooses, unless only some nodes reach the store. */
 export function nodeFor(
   { spec }: FailoverTest,
   guest: Guest,
   snapshot: Snapshot,
   wallMs: number,
 ): { nodeName?: string } | Verdict {
-  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
-  const names = snapshot.nodes
+  const online = snapshot.nodes
     .filter((node) => findCondition(node, "AgentReady")?.status === "True")
-    .map(({ metadata }) => metadata.name)
-    .filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));
+    .map(({ metadata }) => metadata.name);
+  if (spec.backupStoreName !== undefined) {
+    const store = snapshot.backupStores.find(({ metadata }) => metadata.name === spec.backupStoreName);
+    if (store === undefined)
+      return failed("StoreMissing", `there is no BackupStore "${spec.backupStoreName}"; create it`);
+    const { nodeNames = [] } = store.spec;
+    const nodeName = spec.nodeName ?? nodeNames.find((name) => online.includes(name)) ?? nodeNames[0];
+    return nodeName === undefined ? {} : { nodeName };
+  }
+  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  const names = online.filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));
   const jobs = snapshot.jobs.filter((job) => job.spec.guestName === spec.guestName);
   const data = cluster && dataByNode(guest, names, { cluster, inventories: snapshot.inventories, jobs, wallMs });
   const [best] = [...(data ?? [])]
@@ -66,8 +74,8 @@ export function cloneOf(
   vmid: number | undefined,
 ): Written<Guest> {
   const { name, namespace = "" } = test.metadata;
-  const { guestName, bridge, readiness } = test.spec;
-  const source = { copyOf: guestName };
+  const { guestName, backupStoreName: storeName, bridge, readiness } = test.spec;
+  const source = storeName === undefined ? { copyOf: guestName } : { backup: { storeName, guestName } };
   const { readinessProbe: _, machine, ...spec } = cloneSpec(guest.spec, source) ?? guest.spec;
   const { type, text, ...port } = readiness;
   const networks =

@@ -53,7 +53,7 @@ gauge(
 );
 gauge(
   "quorate_failover_test_data_age_seconds",
-  "Age of the copy that the last drill used.",
+  "Age of the copy or backup that the last drill used.",
   LABELS,
   ofTests(({ status }) => status?.lastRun?.dataAgeSeconds),
 );

@@ -49,6 +49,14 @@ describe("an HAPolicy", () => {
     assert.deepEqual(restarts, [2, 2, 0]);
   });
 
+  it("does not start a guest that a Restore has made", () => {
+    const world = started();
+    world.guest("web3", "n3", { ha: "true" });
+    Object.assign(world.get("Guest", "web3").metadata, { annotations: { "quorate.dev/restore": "uid" } });
+    world.settle();
+    assert.equal(stateOf(world, "web3"), "Stopped");
+  });
+
   it("names a group that does not exist", () => {
     const world = started();
     const spec = { guestSelector: {}, groupName: "frist-two" };

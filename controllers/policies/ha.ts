@@ -1,5 +1,14 @@
 /** HAPolicies: the HAResources of all their guests. Pure. */
-import { findCondition, HA_POLICIES, HA_RESOURCES, type HAPolicy, type HAResource } from "../../crds/index.ts";
+import {
+  findCondition,
+  type Guest,
+  HA_POLICIES,
+  HA_RESOURCES,
+  type HAPolicy,
+  type HAResource,
+  hadDisks,
+  RESTORE_ANNOTATION,
+} from "../../crds/index.ts";
 import { remove } from "../../kube/index.ts";
 import type { Finding } from "../conditions.ts";
 import { counted, listed } from "../counted.ts";
@@ -12,7 +21,10 @@ export function planHa({ haPolicies: policies, guests, resources, groups }: Snap
   if (policies.length === 0) return apart();
   const { policyOf, overlaps } = claim(policies, guests);
   const resourceOf = new Map(resources.map((resource) => [resource.metadata.name, resource]));
-  const work = [...policyOf].flatMap(([guest, policy]) => bring(guest, policy, resourceOf.get(guest)) ?? []);
+  const restoring = new Set(guests.filter(isBeingRestored).map(({ metadata }) => metadata.name));
+  const work = [...policyOf].flatMap(
+    ([guest, policy]) => bring(guest, policy, resourceOf.get(guest), restoring.has(guest)) ?? [],
+  );
   const names = new Set(guests.map(({ metadata }) => metadata.name));
   const unselected = resources.filter(
     (resource) =>
@@ -34,9 +46,20 @@ export function planHa({ haPolicies: policies, guests, resources, groups }: Snap
   return apart(...work, ...unselected.map((resource) => remove(HA_RESOURCES, resource)), ...statuses);
 }
 
-function bring(guest: string, policy: HAPolicy, resource: HAResource | undefined): Work | undefined {
+/** It stays stopped until somebody starts it, because the original may still run in another cluster. */
+function isBeingRestored(guest: Guest): boolean {
+  return guest.metadata.annotations?.[RESTORE_ANNOTATION] !== undefined && !hadDisks(guest);
+}
+
+function bring(
+  guest: string,
+  policy: HAPolicy,
+  resource: HAResource | undefined,
+  staysStopped: boolean,
+): Work | undefined {
   const { guestSelector: _guests, ...settings } = policy.spec;
-  if (resource === undefined) return make(HA_RESOURCES, guest, policy, settings);
+  if (resource === undefined)
+    return make(HA_RESOURCES, guest, policy, settings, staysStopped ? { state: "Stopped" } : {});
   return isMade(resource) ? follow(HA_RESOURCES, resource, policy, settings) : undefined;
 }
 

@@ -1,5 +1,8 @@
 import {
   AGENT_SIGNER,
+  BACKUP_POLICIES,
+  BACKUP_STORES,
+  BACKUPS,
   CLUSTER_NODES,
   CLUSTERS,
   COROSYNC_CONFIG,
@@ -15,6 +18,7 @@ import {
   MIGRATIONS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
+  RESTORES,
   SNAPSHOT_POLICIES,
 } from "../../crds/index.ts";
 import {
@@ -47,6 +51,10 @@ export class ClusterCaches {
   readonly nodes;
   readonly guests;
   readonly images;
+  readonly backupStores;
+  readonly backupPolicies;
+  readonly backups;
+  readonly restores;
   readonly resources;
   readonly groups;
   readonly rules;
@@ -73,6 +81,10 @@ export class ClusterCaches {
     this.nodes = cache(CLUSTER_NODES);
     this.guests = cache(GUESTS);
     this.images = cache(GUEST_IMAGES);
+    this.backupStores = cache(BACKUP_STORES);
+    this.backupPolicies = cache(BACKUP_POLICIES);
+    this.backups = cache(BACKUPS);
+    this.restores = cache(RESTORES);
     this.resources = cache(HA_RESOURCES);
     this.groups = cache(HA_GROUPS);
     this.rules = cache(HA_RULES);

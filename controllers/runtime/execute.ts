@@ -21,7 +21,7 @@ function problemOf(write: Write): string | undefined {
   const { kind } = write.type;
   if (write.verb === "delete")
     return WRITERS.some((writer) => writer.kind === kind && writer.deletes) ? undefined : `nobody deletes a ${kind}`;
-  const isApplied = write.verb !== "patch";
+  const isApplied = write.verb !== "patch" && write.verb !== "create";
   if (write.verb === "create" && !WRITERS.some((writer) => writer.kind === kind && writer.creates))
     return `nobody makes a ${kind}`;
   const fields = undeclaredFields(kind, write.manager, write.verb === "patch" ? write.change : write.object, isApplied);

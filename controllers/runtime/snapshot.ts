@@ -1,4 +1,7 @@
 import {
+  type Backup,
+  type BackupPolicy,
+  type BackupStore,
   type Cluster,
   type ClusterNode,
   COROSYNC_CONFIG,
@@ -14,6 +17,7 @@ import {
   type Migration,
   type ReplicationJob,
   type ReplicationPolicy,
+  type Restore,
   type SnapshotPolicy,
 } from "../../crds/index.ts";
 import type { CertificateSigningRequest, ConfigMap, Lease, Namespace } from "../../kube/index.ts";
@@ -29,6 +33,10 @@ export interface Snapshot {
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Guest[];
   readonly images: readonly GuestImage[];
+  readonly backupStores: readonly BackupStore[];
+  readonly backupPolicies: readonly BackupPolicy[];
+  readonly backups: readonly Backup[];
+  readonly restores: readonly Restore[];
   readonly resources: readonly HAResource[];
   readonly groups: readonly HAGroup[];
   readonly rules: readonly HARule[];
@@ -63,6 +71,10 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     },
     guests: caches.guests.list(namespace),
     images: caches.images.list(namespace),
+    backupStores: caches.backupStores.list(namespace),
+    backupPolicies: caches.backupPolicies.list(namespace),
+    backups: caches.backups.list(namespace),
+    restores: caches.restores.list(namespace),
     resources: caches.resources.list(namespace),
     groups: caches.groups.list(namespace),
     rules: caches.rules.list(namespace),

@@ -1,6 +1,6 @@
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
 # node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints,
-# and makes its DiskInventory. Of a GuestImage, it writes its node's entry. It creates GuestSnapshots only for snapshots that exist.
+# and makes its DiskInventory and the Backups that it finds in a store. Of a GuestImage, it writes its node's entry. It creates GuestSnapshots only for snapshots that exist.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -41,6 +41,8 @@ spec:
         variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
         variables.kind == 'consolesessions' ? string(oldObject.spec.nodeName) :
         variables.kind == 'guestimages' ? variables.node :
+        variables.kind == 'backups' && (oldObject == null ? object : oldObject).spec.?id.hasValue() ? variables.node :
+        variables.kind in ['backupstores', 'backups', 'restores'] && oldObject != null ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'guestsnapshots' ? (oldObject == null ? variables.node : string(oldObject.?status.?nodeName.orValue(''))) :
         variables.kind == 'guests' ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'haresources' ? string(oldObject.?status.?nodeName.orValue('')) :
@@ -51,6 +53,9 @@ spec:
         {'clusternodes': ['observedGeneration', 'state', 'lastTransitionTime', 'nodeId', 'votes', 'links', 'fence'],
         'guests': ['nodeName', 'vmid', 'adoptedFrom', 'migrationUid', 'lifecycle'],
         'guestsnapshots': ['nodeName'],
+        'backupstores': ['observedGeneration', 'nodeName', 'request', 'nextVerificationTime'],
+        'backups': ['nodeName'],
+        'restores': ['nodeName', 'guestName'],
         'guestimages': ['observedGeneration', 'digest', 'summary', 'conditions'],
         'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'requestId', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
@@ -83,6 +88,8 @@ spec:
     - expression: >-
         !variables.ours || variables.writesStatus ||
         (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||
+        (variables.kind == 'backups' && request.operation == 'CREATE' && variables.owner == variables.node && object.spec.state == 'Kept') ||
+        (variables.kind == 'backups' && request.operation == 'DELETE' && (variables.owner == variables.node || oldObject.?status.?id.hasValue())) ||
         (variables.kind == 'diskinventories' && request.operation == 'CREATE' && variables.owner == variables.node) ||
         (variables.kind == 'guestsnapshots' && request.operation == 'CREATE' && 'quorate.dev/found' in object.metadata.?annotations.orValue({})) ||
         (variables.kind == 'consolesessions' && request.operation == 'DELETE' && variables.owner == variables.node)

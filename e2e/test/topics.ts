@@ -131,6 +131,18 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       ...labs("lab"),
     ],
   },
+  backups: { about: "backups, and restores in a new lab", only: labs("backups") },
+  "backup-stores": {
+    about: "random histories of backups on ZFS, all kinds of stores, and their failures",
+    only: ["agent/backups/histories.host.test.ts"],
+    also: ["agent/backups/backups.host.test.ts", "e2e/scenarios/backups.api.test.ts"],
+  },
+  "backup-shares": { about: "NFS and CIFS shares, in an emulated machine", only: ["agent/backups/shares.lab.test.ts"] },
+  "backups-btrfs": {
+    about: "random histories of backups on btrfs",
+    only: ["agent/backups/histories.host.test.ts"],
+    env: { QUORATE_STORAGE: "btrfs" },
+  },
   snapshots: {
     about: "snapshots, restores, clones and drills",
     only: [...labs("snapshots"), "agent/snapshots/sets.host.test.ts"],

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import {
-  CLUSTER_NODES,
   cloneSpec,
   DATA_REMOVED,
   definitionOf,
@@ -19,9 +18,9 @@ import { duration } from "../age.ts";
 import { clock } from "../command-line.ts";
 import type { Connection } from "../connection.ts";
 import { notFound } from "../failures.ts";
+import { answered, type WaitFlags } from "../waiting.ts";
 
 const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
-const LOOK_EVERY_MS = 500;
 
 async function read<T extends KubeObject>(
   { client, namespace }: Connection,
@@ -31,22 +30,6 @@ async function read<T extends KubeObject>(
   const object = await client.get(type, { namespace, name });
   if (object === undefined) throw notFound(type.kind, type.plural, name, namespace);
   return object;
-}
-
-/** Asks until `answer` has one. @param node whose agent must answer */
-async function until<T>(
-  { client, namespace }: Connection,
-  node: string | undefined,
-  answer: () => Promise<T | undefined>,
-): Promise<T> {
-  for (;;) {
-    const found = await answer();
-    if (found !== undefined) return found;
-    const agent = node && findCondition(await client.get(CLUSTER_NODES, { namespace, name: node }), "AgentReady");
-    if (agent && agent.status !== "True")
-      throw new QuorateError("NodeNotReady", `${node} is away or has no agent; the request stays until it is back`);
-    await clock.sleep(LOOK_EVERY_MS);
-  }
 }
 
 function refused(
@@ -59,8 +42,8 @@ function refused(
 export async function createSnapshot(
   at: Connection,
   guestName: string,
-  given?: string,
-  description?: string,
+  given: string | undefined,
+  { description, timeout }: WaitFlags & { description?: string },
 ): Promise<string> {
   const { client, namespace } = at;
   const guest = await read(at, GUESTS, guestName);
@@ -74,7 +57,7 @@ export async function createSnapshot(
       message: `Guest "${taken.spec.guestName}" has a snapshot of this name; choose another`,
     });
   await client.create(GUEST_SNAPSHOTS, { metadata: { namespace, name }, spec }, AS_PLUGIN);
-  return until(at, guest.status?.nodeName, async () => {
+  return answered(at, { object: `guestsnapshot/${name}`, node: guest.status?.nodeName, timeout }, async () => {
     const snapshot = await read(at, GUEST_SNAPSHOTS, name);
     const ready = findCondition(snapshot, "Ready");
     if (ready?.status === "True")
@@ -86,12 +69,12 @@ export async function createSnapshot(
   });
 }
 
-export async function deleteSnapshot(at: Connection, name: string): Promise<string> {
+export async function deleteSnapshot(at: Connection, name: string, { timeout }: WaitFlags): Promise<string> {
   const { client, namespace } = at;
   const { metadata, spec, status } = await read(at, GUEST_SNAPSHOTS, name);
   const guest = await client.get(GUESTS, { namespace, name: spec.guestName });
   await client.delete(GUEST_SNAPSHOTS, metadata, { uid: metadata.uid ?? "" });
-  return until(at, status?.nodeName, async () => {
+  return answered(at, { object: `guestsnapshot/${name}`, node: status?.nodeName, timeout }, async () => {
     const now = await client.get(GUEST_SNAPSHOTS, metadata);
     if (now?.metadata.uid !== metadata.uid)
       return `${name}: ${guest ? "destroyed" : "deleted; the disks of its guest keep it"}`;
@@ -100,7 +83,11 @@ export async function deleteSnapshot(at: Connection, name: string): Promise<stri
   });
 }
 
-export async function restoreSnapshot(at: Connection, name: string, disksOnly: boolean): Promise<string> {
+export async function restoreSnapshot(
+  at: Connection,
+  name: string,
+  { disksOnly, timeout }: WaitFlags & { disksOnly: boolean },
+): Promise<string> {
   const { client, namespace } = at;
   const snapshot = await read(at, GUEST_SNAPSHOTS, name);
   const { guestName, restoreRequest = 0 } = snapshot.spec;
@@ -119,12 +106,17 @@ export async function restoreSnapshot(at: Connection, name: string, disksOnly: b
     { metadata: { uid }, spec: { restoreRequest: request } },
     AS_PLUGIN,
   );
-  const said = await until(at, guest.status.nodeName, async () => {
-    const { restore } = (await read(at, GUEST_SNAPSHOTS, name)).status ?? {};
-    if (restore === undefined || restore.request < request || restore.message === undefined) return undefined;
-    if (restore.state !== "Succeeded") throw refused(name, restore);
-    return `${guestName}: ${restore.message}`;
-  });
+  const left = definition && "Its disks are still restored, but the guest's definition stays as it is";
+  const said = await answered(
+    at,
+    { object: `guestsnapshot/${name}`, node: guest.status.nodeName, timeout, left },
+    async () => {
+      const { restore } = (await read(at, GUEST_SNAPSHOTS, name)).status ?? {};
+      if (restore === undefined || restore.request < request || restore.message === undefined) return undefined;
+      if (restore.state !== "Succeeded") throw refused(name, restore);
+      return `${guestName}: ${restore.message}`;
+    },
+  );
   if (definition === undefined) return said;
   const { spec } = await read(at, GUESTS, guestName);
   const [present, earlier] = [hardwareOf(spec), hardwareOf(withAddressesOf(spec, definition))];
@@ -165,7 +157,7 @@ export async function clone(
   at: Connection,
   snapshotName: string,
   name: string,
-  flags: { node?: string; start: boolean },
+  flags: WaitFlags & { node?: string; start: boolean },
 ): Promise<string> {
   const { client, namespace } = at;
   const snapshot = await read(at, GUEST_SNAPSHOTS, snapshotName);
@@ -176,7 +168,7 @@ export async function clone(
   const initialNodeName = nodeWith(snapshot, flags.node);
   const wishes = { initialNodeName, ...(flags.start && { runStrategy: "Always" as const }) };
   await client.create(GUESTS, { metadata: { namespace, name }, spec: { ...spec, ...wishes } }, AS_PLUGIN);
-  return until(at, initialNodeName, async () => {
+  return answered(at, { object: `guest/${name}`, node: initialNodeName, timeout: flags.timeout }, async () => {
     const guest = await read(at, GUESTS, name);
     const { source, nodeName } = guest.status ?? {};
     const ready = findCondition(guest, "Ready");
@@ -197,11 +189,11 @@ function nodeWith({ metadata, status }: GuestSnapshot, wished: string | undefine
   );
 }
 
-export async function runDrill(at: Connection, name: string): Promise<string> {
+export async function runDrill(at: Connection, name: string, { timeout }: WaitFlags): Promise<string> {
   const { metadata } = await read(at, FAILOVER_TESTS, name);
   const runNow = new Date(clock.wallMs()).toISOString();
   await at.client.mergePatch(FAILOVER_TESTS, metadata, { spec: { runNow } }, AS_PLUGIN);
-  const run = await until(at, undefined, async () => {
+  const run = await answered(at, { object: `failovertest/${name}`, timeout }, async () => {
     const { spec, status } = await read(at, FAILOVER_TESTS, name);
     return status?.observedRunNow === spec.runNow && status?.current === undefined ? status?.lastRun : undefined;
   });

@@ -8,6 +8,7 @@ import { type Connection, objectName } from "../connection.ts";
 import { notFound } from "../failures.ts";
 import type { Look } from "../show-status.ts";
 import { table } from "../table.ts";
+import { waitOption } from "../waiting.ts";
 import { clone, createSnapshot, deleteSnapshot, restoreSnapshot, runDrill } from "./actions.ts";
 
 function printing<A extends unknown[]>(run: (at: Connection, ...args: A) => Promise<string>) {
@@ -22,11 +23,8 @@ export function addSnapshots(top: Command): void {
     .argument("<guest>", "name of the Guest", objectName)
     .argument("[name]", "name of the GuestSnapshot [the guest's, with the time]", objectName)
     .option("--description <text>", "a note for people")
-    .action(
-      printing((at, guest: string, name: string | undefined, { description }: { description?: string }) =>
-        createSnapshot(at, guest, name, description),
-      ),
-    );
+    .addOption(waitOption())
+    .action(printing(createSnapshot));
   snapshot
     .command("list")
     .description("the snapshots, the oldest first, and where they are")
@@ -49,14 +47,14 @@ export function addSnapshots(top: Command): void {
     .description("take a stopped guest back to a snapshot; its present disks and all snapshots are kept")
     .argument("<name>", "name of the GuestSnapshot", objectName)
     .option("--disks-only", "leave the guest's definition as it is", false)
-    .action(
-      printing((at, name: string, { disksOnly }: { disksOnly: boolean }) => restoreSnapshot(at, name, disksOnly)),
-    );
+    .addOption(waitOption())
+    .action(printing(restoreSnapshot));
   snapshot
     .command("delete")
     .description("destroy a snapshot, also on the copies")
     .argument("<name>", "name of the GuestSnapshot", objectName)
-    .action(printing((at, name: string) => deleteSnapshot(at, name)));
+    .addOption(waitOption())
+    .action(printing(deleteSnapshot));
   top
     .command("clone")
     .description("make a new machine from a snapshot, with new addresses and a new UUID")
@@ -64,12 +62,14 @@ export function addSnapshots(top: Command): void {
     .argument("<name>", "name of the new Guest", objectName)
     .option("--node <name>", "a node that has the snapshot [that of its guest]", objectName)
     .option("--start", "start it, and keep it running", false)
+    .addOption(waitOption())
     .action(printing(clone));
   top
     .command("drill")
     .description("run a FailoverTest now, and wait for its result; exit code 1 when it fails")
     .argument("<name>", "name of the FailoverTest", objectName)
-    .action(printing((at, name: string) => runDrill(at, name)));
+    .addOption(waitOption())
+    .action(printing(runDrill));
 }
 
 function showSnapshots(snapshots: readonly GuestSnapshot[], nowMs: number, { colours, width }: Look): string {

@@ -7,3 +7,4 @@ import { BtrfsStorage } from "./btrfs.ts";
 export function openBtrfs(host: Host, { name, path }: ClusterStorage): StorageDriver | undefined {
   return path === undefined ? undefined : new BtrfsStorage(host, { name, path });
 }
+export { btrfsChanges } from "./btrfs-changes.ts";

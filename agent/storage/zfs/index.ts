@@ -7,3 +7,5 @@ import { ZfsStorage } from "./zfs.ts";
 export function openZfs(host: Host, { dataset, ...rest }: ClusterStorage): StorageDriver | undefined {
   return dataset === undefined ? undefined : new ZfsStorage(host, { ...rest, dataset });
 }
+export { zfsChanges } from "./zfs-changes.ts";
+export { zfsScratch } from "./zfs-scratch.ts";

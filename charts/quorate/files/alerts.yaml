@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: The last drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has failed
           description: >-
-            The guest may not come up from its copy. kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }} says why.
+            The guest may not come up from its copy or backup. kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }} says why.
       - alert: QuorateFailoverTestStale
         expr: max by (namespace, failovertest) (quorate_failover_test_stale) > 0
         for: 1h
@@ -141,6 +141,34 @@ groups:
         annotations:
           summary: No drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has passed within its maxAgeDays
           description: Look at kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }}.
+      - alert: QuorateBackupOverdue
+        expr: time() - max by (namespace, policy, guest) (quorate_backup_due_timestamp_seconds) > 6 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The backup of {{ $labels.guest }} in {{ $labels.namespace }} is six hours overdue
+          description: kubectl quorate backup list {{ $labels.guest }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateBackupStoreFails
+        expr: max by (namespace, store) (quorate_backup_store_ready) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: BackupStore {{ $labels.store }} in {{ $labels.namespace }} cannot be opened, or is damaged
+          description: kubectl describe backupstore {{ $labels.store }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateBackupVerificationOverdue
+        expr: time() - max by (namespace, store) (quorate_backup_store_verification_due_timestamp_seconds) > 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The verification of BackupStore {{ $labels.store }} in {{ $labels.namespace }} is a day overdue
+          description: kubectl describe backupstore {{ $labels.store }} -n {{ $labels.namespace }} says why.
+      - alert: QuorateGuestsWithoutBackup
+        expr: max by (namespace) (quorate_backup_unselected_guests) > 0
+        for: 1h
+        labels: { severity: info }
+        annotations:
+          summary: Some guests of {{ $labels.namespace }} are in no BackupPolicy
+          description: Compare kubectl get guests --show-labels -n {{ $labels.namespace }} with the selectors of its policies.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }

@@ -55,6 +55,9 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [guestsnapshots, snapshotpolicies, failovertests]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+  - apiGroups: [quorate.dev]
+    resources: [backupstores, backuppolicies, backups, restores]
+    verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   # Agents make them.
   - apiGroups: [quorate.dev]
     resources: [recoverypoints, diskinventories]

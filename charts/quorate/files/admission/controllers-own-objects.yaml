@@ -52,10 +52,12 @@ spec:
         'the controllers of Quorate may write the ConfigMaps "quorate-corosync" and "quorate-ca", not "' + variables.name + '"'
     - expression: >-
         variables.kind != 'guests' || [object == null ? oldObject : object].all(guest,
-        has(guest.spec.source) && 'quorate.dev/failover-test' in guest.metadata.?labels.orValue({}))
+        has(guest.spec.source) && 'quorate.dev/failover-test' in guest.metadata.?labels.orValue({})) ||
+        (request.operation == 'CREATE' && object.spec.?source.?backup.hasValue() &&
+        'quorate.dev/restore' in object.metadata.?annotations.orValue({}) && object.spec.?runStrategy.orValue('') != 'Always')
       reason: Forbidden
       messageExpression: >-
-        'the controllers of Quorate may create and delete only the clones of drills, not Guest "' + variables.name + '"'
+        'the controllers of Quorate may create and delete only the clones of drills, and create the stopped guests of Restores, not Guest "' + variables.name + '"'
     - expression: >-
         variables.kind != 'clusternodes' ||
         object.metadata.?annotations[?'quorate.dev/reboot'] == oldObject.metadata.?annotations[?'quorate.dev/reboot']

@@ -48,7 +48,7 @@ spec:
           title: FailoverTest
           type: object
           description: >-
-            A drill. It starts a clone of a machine's newest copy, waits until that is ready, records the result, and removes the
+            A drill. It starts a clone of a machine's newest copy or backup, waits until that is ready, records the result, and removes the
             clone. The real guest is not touched.
           required: [spec]
           x-kubernetes-validations:
@@ -83,10 +83,17 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                       message: not the name of a Guest; write it as kubectl get guests shows it
+                backupStoreName:
+                  type: string
+                  maxLength: 63
+                  description: "Test the guest's newest backup in this BackupStore. Default: none, its newest copy is tested."
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                      message: not the name of a BackupStore; write it as kubectl get backupstores shows it
                 nodeName:
                   type: string
                   maxLength: 63
-                  description: "The node on which the clone runs. Default: the one with the newest copy."
+                  description: "The node on which the clone runs. Default: the one with the newest copy, or any that reaches the store."
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
                       message: not the name of a ClusterNode; write it as kubectl get clusternodes shows it, such as n1
@@ -245,7 +252,7 @@ spec:
                     dataAgeSeconds:
                       type: integer
                       format: int32
-                      description: Age of the copy when the drill began.
+                      description: Age of the copy or backup when the drill began.
                 conditions:
                   type: array
                   maxItems: 32

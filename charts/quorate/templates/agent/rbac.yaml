@@ -32,6 +32,16 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [guestsnapshots/status]
     verbs: [patch]
+  - apiGroups: [quorate.dev]
+    resources: [backupstores, backuppolicies, backups, restores]
+    verbs: [get, list, watch]
+  - apiGroups: [quorate.dev]
+    resources: [backupstores/status, backups/status, restores/status]
+    verbs: [patch]
+  # One for each backup that it finds in a store.
+  - apiGroups: [quorate.dev]
+    resources: [backups]
+    verbs: [create, delete]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -22,6 +22,15 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [clusters/status, clusternodes/status, guests/status, guestimages/status, haresources/status, hagroups/status, harules/status, replicationjobs/status, replicationpolicies/status, hapolicies/status, migrations/status]
     verbs: [patch]
+  - apiGroups: [quorate.dev]
+    resources: [backupstores, backuppolicies, backups, restores]
+    verbs: [get, list, watch]
+  - apiGroups: [quorate.dev]
+    resources: [backupstores/status, backuppolicies/status, backups/status, restores/status, backups, restores]
+    verbs: [patch]
+  - apiGroups: [quorate.dev]
+    resources: [backups]
+    verbs: [create, delete]
   # What policies make for their guests.
   - apiGroups: [quorate.dev]
     resources: [haresources, replicationjobs]
@@ -29,7 +38,7 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [haresources]
     verbs: [patch, delete]
-  # Snapshots by schedule, and the clones of drills.
+  # Snapshots by schedule, the clones of drills, and the guests that Restores bring back.
   - apiGroups: [quorate.dev]
     resources: [guestsnapshots, snapshotpolicies, failovertests]
     verbs: [get, list, watch]

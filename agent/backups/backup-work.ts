@@ -1,0 +1,202 @@
+/** The two steps of a Backup: the snapshot on the guest's node, and the upload there or on a copy. */
+import {
+  API_VERSION,
+  BACKUP_IN_USE_LABEL,
+  BACKUPS,
+  type Backup,
+  backedUpVolumes,
+  bytesOf,
+  GUESTS,
+  type Guest,
+  hadDisks,
+  isNewestOn,
+  notesOf,
+} from "../../crds/index.ts";
+import { type KubeObject, rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { guestDefinition, vmidOf } from "../guests/index.ts";
+import { requireNoRestore } from "../snapshots/index.ts";
+import { changesBetween, type GuestVolume } from "../storage/index.ts";
+import { type BackupParts, isDamaged, phaseOf, progressOf, STATE, withStore, writeStatus } from "./parts.ts";
+import { type Disk, save } from "./save.ts";
+
+const USER = "backup";
+/** A guest that moves or fails over has its new node before it has run there. */
+const ARRIVAL_MS = 120_000;
+
+function volumeRefs(guest: Guest): GuestVolume[] {
+  const owner = { vmid: vmidOf(guest), guest: guest.metadata.uid ?? "" };
+  return backedUpVolumes(guest).map(({ name, storageName }) => ({ ...owner, volume: name, storage: storageName }));
+}
+
+/** @returns the next status */
+export async function takeSnapshot(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
+  const release = await claimSettled(parts, backup.spec.guestName, signal);
+  try {
+    const guest = await guestOf(parts, backup);
+    const volumes = volumeRefs(guest);
+    if (!hasSnapshots(parts, volumes))
+      return phaseOf(parts, backup, "Waiting", { reason: "Waiting", message: "it is read without a snapshot" });
+    requireOwnDisks(parts, guest);
+    const definition = guestDefinition(guest, parts.namespace);
+    const set = await parts.sets.take(USER, volumes, {
+      quiesce: (level) => parts.drivers.quiesce(definition, level),
+      isAtRest: () => parts.owner().isAtRest(guest),
+      named: (snapshotName) => writeStatus(parts, BACKUPS, backup, { snapshotName }),
+    });
+    const waiting = phaseOf(parts, backup, "Waiting", { reason: "SnapshotTaken", message: "its snapshot is taken" });
+    return { ...waiting, dataTime: rfc3339(set.createdAt * 1000) };
+  } finally {
+    release();
+  }
+}
+
+/** Waits out a move. If the guest leaves, the controller gives the Backup to its new node, which aborts this. */
+async function claimSettled({ caches, claim, clock, node }: BackupParts, name: string, signal: AbortSignal) {
+  for (const untilMs = clock.elapsedMs() + ARRIVAL_MS; ; await clock.sleep(1_000, signal)) {
+    const hasArrived = (caches.guest(name)?.status?.lastNodeName ?? node) === node;
+    const release = hasArrived || clock.elapsedMs() > untilMs ? claim(name) : undefined;
+    if (release !== undefined) return release;
+  }
+}
+
+/** @returns the next status */
+export async function upload(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
+  const { namespace, clock } = parts;
+  const { metadata, spec, status } = backup;
+  const guest = await guestOf(parts, backup);
+  const volumes = volumeRefs(guest);
+  const timeMs = status?.dataTime === undefined ? clock.wallMs() : Date.parse(status.dataTime);
+  try {
+    const source = await (status?.snapshotName === undefined
+      ? stoppedDisks(parts, backup, guest)
+      : disksOfSet(parts, volumes, status.snapshotName, signal));
+    const { uid = "", name } = guest.metadata;
+    let message = `it is in BackupStore "${spec.storeName}"`;
+    const saved = await withStore(parts, spec.storeName, signal, (restic, store) => {
+      if (isDamaged(store)) message += ", which is damaged; it may share the damaged data";
+      return save(restic, {
+        ...source,
+        label: { namespace, guest: name, uid, name: metadata.name, policy: spec.policyName, timeMs },
+        manifests: manifestsOf(parts, guest),
+        folder: `${STATE}/staging/${spec.guestName}`,
+        memory: `${STATE}/last/${namespace}.${spec.guestName}.${spec.storeName}`,
+        bytesPerSecond: spec.bandwidth === undefined ? undefined : bytesOf(spec.bandwidth),
+        onProgress: progressOf(parts, BACKUPS, backup),
+      });
+    });
+    return {
+      ...phaseOf(parts, backup, "Completed", { reason: "Completed", message }),
+      ...saved,
+      dataTime: rfc3339(timeMs),
+    };
+  } finally {
+    await closeSnapshots(parts, guest);
+  }
+}
+
+export async function closeSnapshots(parts: BackupParts, guest: Guest): Promise<void> {
+  const volumes = volumeRefs(guest);
+  if (hasSnapshots(parts, volumes)) await parts.sets.close(volumes, USER);
+}
+
+/** Destroys the snapshots of backups that no Backup needs. @throws QuorateError Locked: ask again later */
+export async function releaseSnapshots(parts: BackupParts, guest: Guest): Promise<void> {
+  const volumes = volumeRefs(guest);
+  if (!hasSnapshots(parts, volumes)) return;
+  const sets = (await parts.sets.list(volumes)).filter(({ name }) => name.includes(`-${USER}-`));
+  if (sets.length === 0) return;
+  const { items } = await parts.client.list(BACKUPS, {
+    namespace: parts.namespace,
+    labelSelector: `${BACKUP_IN_USE_LABEL}=true`,
+  });
+  for (const { name } of sets)
+    if (!items.some(({ status }) => status?.snapshotName === name)) await parts.sets.release(volumes, name);
+}
+
+function hasSnapshots({ storages }: BackupParts, volumes: readonly GuestVolume[]): boolean {
+  return volumes.length > 0 && volumes.every(({ storage }) => storages.of(storage)?.snapshots !== undefined);
+}
+
+async function disksOfSet(parts: BackupParts, volumes: readonly GuestVolume[], name: string, signal: AbortSignal) {
+  const set = (await parts.sets.list(volumes)).find((each) => each.name === name);
+  if (set?.volumes.length !== volumes.length)
+    throw new QuorateError(
+      "SnapshotGone",
+      `${parts.node} does not have snapshot ${name} of all volumes; back up again`,
+    );
+  await parts.sets.close(volumes, USER);
+  const paths = await parts.sets.open(set, USER);
+  const disks = set.volumes.map((volume): Disk => {
+    const storage = parts.storages.of(volume.storage);
+    const changesSince = async (from: string) =>
+      storage && changesBetween(parts.host, storage, { volume, from, to: volume.id }, signal);
+    return { name: volume.volume, path: paths.get(volume.volume) ?? "", version: volume.id, changesSince };
+  });
+  return { disks };
+}
+
+/** Without snapshots, only a guest that stays stopped has disks of one moment. A start is never held up: it fails the backup. */
+async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
+  const volumes = volumeRefs(guest);
+  const confirm = async () => {
+    const now = await guestOf(parts, backup);
+    requireOwnDisks(parts, now);
+    await requireNoRestore(parts.host, vmidOf(now));
+    if ((await parts.owner().isAtRest(now)) && isSameRun(now, guest)) return;
+    throw new QuorateError(
+      "NotStopped",
+      `Guest "${guest.metadata.name}" has a volume on a storage without snapshots; stop it for its backup, or use ZFS or Btrfs`,
+    );
+  };
+  await confirm();
+  const disks: Disk[] = [];
+  for (const ref of volumes) {
+    const active = await parts.storages.of(ref.storage)?.activate(ref, ref.guest);
+    if (active === undefined)
+      throw new QuorateError("StorageMissing", `storage "${ref.storage}" is not on ${parts.node}`);
+    disks.push({ name: ref.volume, path: active.path, changesSince: async () => undefined });
+  }
+  return { disks, confirm };
+}
+
+/** A start and a replacement of disks each begin a new run. */
+export function isSameRun(now: Guest, before: Guest): boolean {
+  const wordOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
+  return wordOf(now) === wordOf(before);
+}
+
+export function requireOwnDisks({ node, storages }: BackupParts, guest: Guest): void {
+  const isHere = backedUpVolumes(guest).every(
+    ({ name, storageName }) => storages.of(storageName)?.shared === true || isNewestOn(node, guest, name),
+  );
+  if (guest.status?.nodeName === node && isHere && hadDisks(guest)) return;
+  throw new QuorateError(
+    "WrongNode",
+    `Guest "${guest.metadata.name}" did not run on ${node} last; start it once, and try again`,
+  );
+}
+
+async function guestOf({ client, namespace }: BackupParts, { spec: { guestName: name } }: Backup): Promise<Guest> {
+  const guest = await client.get(GUESTS, { namespace, name });
+  if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${name}"`);
+  return guest;
+}
+
+/** The Guest comes first. Of its status, only what the machine must find again is kept. */
+function manifestsOf({ caches }: BackupParts, guest: Guest): object {
+  const { name } = guest.metadata;
+  const plain = (kind: string, { metadata, spec }: KubeObject & { spec: object }) => ({
+    ...{ apiVersion: API_VERSION, kind, spec },
+    metadata: { name: metadata.name, labels: metadata.labels, annotations: notesOf(metadata) },
+  });
+  const byHand = ({ metadata }: KubeObject) => metadata.ownerReferences === undefined;
+  const resources = [caches.resource(name) ?? []].flat().filter(byHand);
+  const jobs = caches.jobs().filter((job) => job.spec.guestName === name && byHand(job));
+  const items = [
+    { ...plain("Guest", guest), status: { vmid: guest.status?.vmid, hardware: guest.status?.hardware } },
+    ...resources.map((each) => plain("HAResource", each)),
+    ...jobs.map((each) => plain("ReplicationJob", each)),
+  ];
+  return { apiVersion: "v1", kind: "List", items };
+}

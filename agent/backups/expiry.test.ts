@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { expired } from "./expiry.ts";
+
+const DAY_MS = 86_400_000;
+const NOW = 100 * DAY_MS;
+const made = (name: string, days: number, more: object = {}) => ({
+  ...{ id: name, name, uid: "web", policy: "p", format: 1, isComplete: true, timeMs: NOW - days * DAY_MS },
+  ...more,
+});
+const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 0 } } }];
+const guests = new Set(["web", "db"]);
+const removed = (stored: object[], more: object = {}) =>
+  expired({ stored, objects: [], policies, guests, isDamaged: false, wallMs: NOW, ...more } as never).map(
+    ({ name }) => name,
+  );
+
+test("nothing pushes the last good backup out: no partial one, no discarded one, none from the future", () => {
+  const others = [made("partial", 1, { isComplete: false }), made("future", -9), made("discarded", 2)];
+  const objects = [{ metadata: {}, spec: { state: "Discarded" }, status: { id: "discarded" } }];
+  assert.deepEqual(removed([made("old", 60), made("good", 50), ...others], { objects }), ["old", "discarded"]);
+});
+
+test("retention leaves alone what is of another guest, policy or release, and everything in a damaged store", () => {
+  const others = [
+    made("db", 9, { uid: "db" }),
+    made("hand", 9, { policy: undefined }),
+    made("later", 9, { format: 2 }),
+  ];
+  assert.deepEqual(removed([made("new", 1), ...others]), []);
+  assert.deepEqual(removed([made("new", 1), made("old", 2)], { isDamaged: true }), []);
+});
+
+test("a guest that is made again pushes out no backup of the earlier one", () => {
+  const earlier = [made("real", 9, { uid: "earlier" }), made("older", 10, { uid: "earlier" })];
+  assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
+});
+
+test("what restic has repaired neither counts nor is removed", () => {
+  const repaired = [
+    made("emptied", 1, { isRewritten: true }),
+    made("tagged", 20, { isRewritten: true, isComplete: false }),
+  ];
+  assert.deepEqual(removed([...repaired, made("intact", 30), made("killed", 9, { isComplete: false })]), ["killed"]);
+});

@@ -1,0 +1,40 @@
+/** Which snapshots of a repository are removed. Pure. */
+import { type Backup, type BackupPolicy, hasEnded, retained } from "../../crds/index.ts";
+import { FORMAT, type StoredBackup } from "./format.ts";
+
+/** Another cluster with this namespace may be in the middle of a backup. */
+const ABANDONED_MS = 7 * 86_400_000;
+const CLOCK_SLACK_MS = 300_000;
+
+export interface StoreContent {
+  /** All of these are of one namespace and one store. */
+  readonly stored: readonly StoredBackup[];
+  readonly objects: readonly Backup[];
+  readonly policies: readonly BackupPolicy[];
+  /** The uids of the present Guests. The backups of an earlier guest, or of another cluster's, may be the last of its data. */
+  readonly guests: ReadonlySet<string | undefined>;
+  /** After a verification that failed, nobody knows which backup is the last good one. */
+  readonly isDamaged: boolean;
+  readonly wallMs: number;
+}
+
+export function expired({ stored, objects, policies, guests, isDamaged, wallMs }: StoreContent): StoredBackup[] {
+  const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
+  const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
+  const known = stored.filter(({ format }) => format === FORMAT);
+  const untouched = isDamaged ? [] : known.filter(({ isRewritten }) => !isRewritten);
+  // One from a clock that was ahead would push out all that follow it.
+  const good = untouched.filter(
+    ({ id, isComplete, timeMs }) => isComplete && !discarded.has(id) && timeMs < wallMs + CLOCK_SLACK_MS,
+  );
+  const old = policies.flatMap(({ metadata, spec: { retention, timeZone } }) => {
+    const own = good.filter(({ policy, uid }) => policy === metadata.name && guests.has(uid));
+    return [...Map.groupBy(own, ({ uid }) => uid).values()].flatMap((those) => {
+      const kept = retention && retained(those, ({ timeMs }) => timeMs, retention, timeZone);
+      return those.filter((each) => kept?.has(each) === false);
+    });
+  });
+  const isLeftOver = ({ isComplete, name, timeMs }: StoredBackup) =>
+    !isComplete && (ended.has(name) || wallMs - timeMs > ABANDONED_MS);
+  return [...old, ...known.filter(({ id }) => discarded.has(id)), ...untouched.filter(isLeftOver)];
+}

@@ -1,0 +1,172 @@
+/** How a backup lies in a restic repository. Every later release must read this; docs/backup-format.md describes it. Pure. */
+import { QuorateError } from "../../lib/errors.ts";
+
+export const FORMAT = 1;
+export const INDEX_FILE = "backup.json";
+export const MANIFESTS_FILE = "manifests.json";
+const MIB = 1024 * 1024;
+/** Each piece of a disk costs an inode and some 50 µs in every run. */
+const MOST_PIECES = 262_144;
+
+/** The content of `backup.json`. */
+export interface BackupIndex {
+  readonly format: number;
+  /** The time of the files that this run wrote, in seconds. It is higher than that of every file of its parent. */
+  readonly generation: number;
+  readonly volumes: readonly VolumeIndex[];
+}
+
+export interface VolumeIndex {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly pieceBytes: number;
+  /** The id of the storage's snapshot that it was read from. */
+  readonly version?: string | undefined;
+  /** All pieces in their order, as runs. Generation 0: only zeros, and no file. */
+  readonly pieces: readonly (readonly [count: number, generation: number])[];
+}
+
+export type Shape = Pick<VolumeIndex, "name" | "sizeBytes" | "pieceBytes">;
+
+/** What a backup says of itself in the listing of a repository. */
+export interface Label {
+  readonly namespace: string;
+  readonly guest: string;
+  /** Of the Guest object. A guest that is made again under its name is another one. */
+  readonly uid: string;
+  /** Of the Backup object. */
+  readonly name: string;
+  readonly policy?: string | undefined;
+  readonly timeMs: number;
+}
+
+export interface StoredBackup extends Label {
+  readonly id: string;
+  readonly format: number;
+  readonly isComplete: boolean;
+  /** By `restic repair`, `copy` or `tag`. A repair drops what is damaged, and keeps the tags and the summary. */
+  readonly isRewritten: boolean;
+  readonly diskBytes: number;
+  readonly addedBytes: number;
+}
+
+/** Restic's count of what it has stored. */
+export interface Summary {
+  readonly files_new?: number;
+  readonly files_changed?: number;
+  readonly files_unmodified?: number;
+  readonly data_added_packed?: number;
+}
+
+export interface ResticSnapshot {
+  readonly id: string;
+  readonly time: string;
+  readonly hostname?: string;
+  readonly original?: string;
+  readonly tags?: readonly string[];
+  readonly summary?: Summary;
+}
+
+/** How many files restic must read, and how many it must take from the parent unread. */
+export interface Counts {
+  readonly read: number;
+  readonly reused: number;
+}
+
+export function shapeOf(name: string, sizeBytes: number): Shape {
+  let pieceBytes = MIB;
+  while (sizeBytes / pieceBytes > MOST_PIECES) pieceBytes *= 2;
+  return { name, sizeBytes, pieceBytes };
+}
+
+/** A piece is named after its offset in MiB. */
+export function pieceAt({ name, sizeBytes, pieceBytes }: Shape, index: number) {
+  const offset = index * pieceBytes;
+  const folder = String(Math.floor(index / 1024)).padStart(3, "0");
+  const file = String(offset / MIB).padStart(9, "0");
+  return { name: `volumes/${name}/${folder}/${file}`, offset, bytes: Math.min(pieceBytes, sizeBytes - offset) };
+}
+
+export function toRuns(generations: Uint32Array): [number, number][] {
+  const runs: [number, number][] = [];
+  for (const generation of generations) {
+    const last = runs.at(-1);
+    if (last?.[1] === generation) last[0]++;
+    else runs.push([1, generation]);
+  }
+  return runs;
+}
+
+export function fromRuns({ pieces, sizeBytes, pieceBytes }: VolumeIndex): Uint32Array {
+  const generations = new Uint32Array(Math.ceil(sizeBytes / pieceBytes));
+  let at = 0;
+  for (const [count, generation] of pieces) {
+    generations.fill(generation, at, at + count);
+    at += count;
+  }
+  return generations;
+}
+
+/** @throws QuorateError NotSupported, StoreDamaged */
+export function parseIndex(text: string, id: string): BackupIndex {
+  let index: BackupIndex | undefined;
+  try {
+    index = JSON.parse(text) as BackupIndex;
+    if (index.format === FORMAT && Number.isInteger(index.generation) && index.volumes.every(isSound)) return index;
+  } catch {
+    // Reported below.
+  }
+  const backup = `backup ${id.slice(0, 8)}`;
+  if ((index?.format ?? 0) > FORMAT)
+    throw new QuorateError("NotSupported", `${backup} was made by a later release of Quorate; upgrade to restore it`);
+  throw new QuorateError("StoreDamaged", `${INDEX_FILE} of ${backup} is not as Quorate writes it; use another backup`);
+}
+
+function isSound({ name, sizeBytes, pieceBytes, pieces }: VolumeIndex): boolean {
+  const count = pieces.reduce((sum, [each]) => sum + each, 0);
+  const isShaped = pieceBytes % MIB === 0 && pieceBytes <= 1024 * MIB && count === Math.ceil(sizeBytes / pieceBytes);
+  return /^[a-z0-9][-a-z0-9]{0,62}$/.test(name) && isShaped && count <= MOST_PIECES;
+}
+
+/** Restic groups snapshots by host, so it has the namespace too. Neither name has a dot. */
+export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">): string {
+  return `${guest}.${namespace}`;
+}
+
+export function tagsOf(label: Label, counts: Counts, diskBytes: number, isLast: boolean): string[] {
+  const { namespace, uid, name, policy } = label;
+  const values = {
+    format: FORMAT,
+    namespace,
+    uid,
+    name,
+    ...(policy === undefined ? {} : { policy }),
+    diskBytes,
+    ...counts,
+  };
+  return ["quorate", isLast ? "complete" : "partial", ...Object.entries(values).map((pair) => pair.join("="))];
+}
+
+/** A placeholder that restic has read, or has left out, shows in the counts. */
+export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): boolean {
+  return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;
+}
+
+/** Undefined for a snapshot that Quorate did not make. */
+export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
+  const { id, time, hostname = "", tags = [], summary, original } = snapshot;
+  const value = (key: string) => tags.find((tag) => tag.startsWith(`${key}=`))?.slice(key.length + 1);
+  const [namespace, name, format] = [value("namespace"), value("name"), Number(value("format"))];
+  if (!tags.includes("quorate") || namespace === undefined || name === undefined) return undefined;
+  const counts = { read: Number(value("read")), reused: Number(value("reused")) };
+  const isWhole = !tags.includes("repaired") && (format > FORMAT || isAsPlanned(counts, summary));
+  return {
+    ...{ id, namespace, name, format, guest: hostname.replace(/\..*/, ""), uid: value("uid") ?? "" },
+    policy: value("policy"),
+    timeMs: Date.parse(time),
+    isComplete: tags.includes("complete") && isWhole,
+    isRewritten: original !== undefined,
+    diskBytes: Number(value("diskBytes")) || 0,
+    addedBytes: summary?.data_added_packed ?? 0,
+  };
+}

@@ -1,0 +1,2 @@
+/** Backups of guests in restic repositories, and restores from them. */
+export { NodeBackups } from "./node-backups.ts";

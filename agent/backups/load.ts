@@ -1,0 +1,69 @@
+import { QuorateError } from "../../lib/errors.ts";
+import { pourPieces } from "../host/index.ts";
+import { type BackupIndex, fromRuns, INDEX_FILE, parseIndex, pieceAt, type StoredBackup } from "./format.ts";
+import type { Restic } from "./restic.ts";
+import { freeBytes } from "./save.ts";
+
+export interface OpenBackup extends StoredBackup {
+  readonly index: BackupIndex;
+}
+
+export interface Target {
+  readonly name: string;
+  /** A file or device that is large enough, and has only zeros or pieces of this same backup. */
+  readonly path: string;
+  /** A folder with room for the volume's data. */
+  readonly scratch: string;
+}
+
+/** The complete backup with this id, or the guest's newest in that namespace. @throws QuorateError BackupNotFound */
+export async function openBackup(
+  restic: Restic,
+  { id, guest, namespace }: { id?: string | undefined; guest: string; namespace: string },
+): Promise<OpenBackup> {
+  const found = (await restic.list(id === undefined ? { guest, namespace } : undefined)).findLast(
+    (each) => each.isComplete && each.id.startsWith(id ?? ""),
+  );
+  if (found !== undefined) return { ...found, index: parseIndex(await restic.read(found.id, INDEX_FILE), found.id) };
+  const what = id === undefined ? `of "${guest}"` : id.slice(0, 8);
+  throw new QuorateError(
+    "BackupNotFound",
+    `BackupStore "${restic.store}" has no complete backup ${what}; see kubectl quorate backup list`,
+  );
+}
+
+/** Writes volumes of a backup. It takes no lock, so that it works on a store that is full or read-only. */
+export async function load(
+  restic: Restic,
+  { id, index }: OpenBackup,
+  targets: readonly Target[],
+  onProgress: (bytes: number, totalBytes: number) => void = () => {},
+): Promise<void> {
+  const volumes = targets.map((target) => {
+    const volume = index.volumes.find(({ name }) => name === target.name);
+    if (volume === undefined)
+      throw new QuorateError("BackupNotFound", `backup ${id.slice(0, 8)} has no volume "${target.name}"`);
+    const pieces = [...fromRuns(volume).entries()].flatMap(([i, age]) => (age === 0 ? [] : [pieceAt(volume, i)]));
+    return { ...target, pieces, bytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0) };
+  });
+  const total = volumes.reduce((sum, { bytes }) => sum + bytes, 0);
+  for (const [scratch, those] of Map.groupBy(volumes, ({ scratch }) => scratch)) {
+    const lacking = those.reduce((sum, { bytes }) => sum + bytes, 0) - (await freeBytes(restic.host, scratch));
+    if (lacking > 0)
+      throw new QuorateError(
+        "NoSpace",
+        `the storage of volume "${those[0]?.name}" lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the backup; make room, or choose another`,
+      );
+  }
+  let done = 0;
+  for (const { name, path, scratch, pieces, bytes } of volumes) {
+    await restic.run(
+      ["restore", "--json", "--no-lock", `${id}:/volumes/${name}`, `--target=${scratch}/volumes/${name}`],
+      {
+        onMessage: ({ bytes_restored = 0 }) => onProgress(done + bytes_restored, total),
+      },
+    );
+    await pourPieces(restic.host, { folder: scratch, disk: path, pieces }, restic.signal);
+    done += bytes;
+  }
+}

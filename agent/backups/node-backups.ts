@@ -1,0 +1,217 @@
+/** Does what BackupStores, Backups and Restores ask of this node. Without a store, it costs one watch. */
+import {
+  BACKUP_IN_USE_LABEL,
+  BACKUP_STORES,
+  BACKUPS,
+  type Backup,
+  type BackupStore,
+  type Guest,
+  RESTORES,
+  type Restore,
+} from "../../crds/index.ts";
+import { type KubeObject, type ResourceType, WatchCache } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { Turns } from "../turns.ts";
+import { closeSnapshots, releaseSnapshots, takeSnapshot, upload } from "./backup-work.ts";
+import { type BackupParts, phaseOf, STATE, writeStatus } from "./parts.ts";
+import { removeLeftAccess } from "./repository.ts";
+import { fillFromBackup, readDefinition, removeLeftDownloads, restoreInPlace } from "./restore-work.ts";
+import { serveStore } from "./store-work.ts";
+
+interface Task {
+  /** It is done again when this changes, after the present try. */
+  readonly word: string;
+  /** Is repeated after a failure. */
+  readonly work: (signal: AbortSignal) => Promise<void>;
+}
+
+const LONGEST_PAUSE_MS = 300_000;
+/** Failures that need no person. Half an hour of tries outlasts the lock of a dead restic. */
+const PASSING = new Set(["Locked", "StoreLocked", "ApiServerUnreachable", "ApiServerTimeout", "TooManyRequests"]);
+const TRIES = 13;
+
+export class NodeBackups {
+  /** How many restores in place have ended. Each may have kept branches. */
+  restores = 0;
+  readonly #parts: BackupParts;
+  readonly #stores: WatchCache<BackupStore>;
+  readonly #backups: WatchCache<Backup>;
+  readonly #restores: WatchCache<Restore>;
+  readonly #running = new Map<string, { readonly abort: AbortController; readonly ended: Promise<void> }>();
+  /** The word with which each task was last done. */
+  readonly #done = new Map<string, string>();
+  readonly #turns = new Turns();
+  #wanted = new Map<string, Task>();
+  #signal: AbortSignal | undefined;
+  #prepared: Promise<void> | undefined;
+
+  constructor(parts: BackupParts) {
+    const { client, namespace, clock, log } = parts;
+    const cache = <T extends KubeObject>(type: ResourceType<T>, selector = {}) =>
+      new WatchCache({
+        client,
+        type,
+        namespace,
+        clock,
+        log,
+        name: `agent-${type.plural}`,
+        onChange: () => this.#look(),
+        ...selector,
+      });
+    this.#parts = parts;
+    this.#stores = cache(BACKUP_STORES);
+    this.#backups = cache(BACKUPS, { labelSelector: `${BACKUP_IN_USE_LABEL}=true` });
+    this.#restores = cache(RESTORES);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    this.#signal = signal;
+    this.#stores.start().catch(() => {});
+    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await Promise.all([this.#stores.stop(), this.#backups.stop(), this.#restores.stop()]);
+    await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+  }
+
+  async fill(guest: Guest, signal: AbortSignal): ReturnType<typeof fillFromBackup> {
+    await this.#prepare();
+    return fillFromBackup(this.#parts, guest, signal);
+  }
+
+  /** Removes what a killed agent has left, and begins to watch. */
+  #prepare(): Promise<void> {
+    const { host, caches, log } = this.#parts;
+    const clean = async () => {
+      await removeLeftAccess(host);
+      await removeLeftDownloads(this.#parts);
+      await host.run("rm", ["-rf", "--", `${STATE}/staging`], { timeoutMs: 600_000 });
+      for (const guest of caches.guests()) await closeSnapshots(this.#parts, guest).catch(() => {});
+    };
+    this.#prepared ??= clean()
+      .catch((error: unknown) => log.warn(`what earlier backups left stays: ${classify(error).message}`))
+      .then(async () => void (await Promise.all([this.#backups.start(), this.#restores.start()])))
+      .then(() => this.#look());
+    return this.#prepared;
+  }
+
+  #look(): void {
+    const stopping = this.#signal;
+    if (stopping === undefined || stopping.aborted) return;
+    if (this.#stores.list().length > 0) this.#prepare().catch(() => {});
+    if (!this.#backups.synced || !this.#restores.synced) return;
+    this.#wanted = new Map([...this.#ofStores(), ...this.#ofBackups(), ...this.#ofRestores(), ...this.#ofGuests()]);
+    for (const [key, { abort }] of this.#running) if (!this.#wanted.has(key)) abort.abort();
+    for (const key of this.#done.keys()) if (!this.#wanted.has(key)) this.#done.delete(key);
+    for (const [key, { word }] of this.#wanted) {
+      if (this.#running.has(key) || this.#done.get(key) === word) continue;
+      const abort = new AbortController();
+      const ended = this.#repeat(key, AbortSignal.any([stopping, abort.signal])).then(() => {
+        this.#running.delete(key);
+        this.#look();
+      });
+      this.#running.set(key, { abort, ended });
+    }
+  }
+
+  async #repeat(key: string, signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#parts;
+    for (let pauseMs = 2_000; !signal.aborted; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+      const task = this.#wanted.get(key);
+      if (task === undefined) return;
+      try {
+        await task.work(signal);
+        return void this.#done.set(key, task.word);
+      } catch (error) {
+        if (!signal.aborted) log.warn({ task: key, reason: classify(error).reason }, classify(error).message);
+      }
+      // A new request, such as for a corrected Secret, ends the pause.
+      for (let ms = 0; ms < pauseMs && !signal.aborted && this.#wanted.get(key)?.word === task.word; ms += 2_000)
+        await clock.sleep(2_000, signal).catch(() => {});
+    }
+  }
+
+  #ofStores(): [string, Task][] {
+    return this.#mine(this.#stores).map((store) => [
+      `store ${store.metadata.uid}`,
+      { word: store.status?.request ?? "", work: (signal) => serveStore(this.#parts, store, signal) },
+    ]);
+  }
+
+  #ofBackups(): [string, Task][] {
+    return this.#mine(this.#backups).flatMap((backup) => {
+      const phase = backup.status?.phase;
+      if (phase === "Snapshotting")
+        return [this.#step(BACKUPS, backup, (signal) => takeSnapshot(this.#parts, backup, signal))];
+      if (phase !== "Running") return [];
+      // One upload at a time bounds the staging room and the load of the host.
+      return [
+        this.#step(BACKUPS, backup, (signal) => this.#turns.run("upload", () => upload(this.#parts, backup, signal))),
+      ];
+    });
+  }
+
+  #ofRestores(): [string, Task][] {
+    return this.#mine(this.#restores).flatMap((restore) => {
+      const { phase, definition, guestName = "" } = restore.status ?? {};
+      if (phase === "Preparing" && definition === undefined)
+        return [this.#step(RESTORES, restore, (signal) => readDefinition(this.#parts, restore, signal))];
+      if (phase !== "Running" || !restore.spec.inPlace) return [];
+      const work = (signal: AbortSignal) =>
+        this.#turns
+          .run(`restore ${guestName}`, () => restoreInPlace(this.#parts, restore, signal))
+          .finally(() => this.restores++);
+      return [this.#step(RESTORES, restore, work)];
+    });
+  }
+
+  #ofGuests(): [string, Task][] {
+    const { caches, node } = this.#parts;
+    const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
+    const here = caches.continues()
+      ? caches.guests().filter(({ status }) => status?.nodeName === node && status.vmid !== undefined)
+      : [];
+    return here.map((guest) => {
+      const word = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid).join();
+      return [`snapshots ${guest.metadata.uid}`, { word, work: () => releaseSnapshots(this.#parts, guest) }];
+    });
+  }
+
+  /** A step ends with one write of the status. If only that write fails, the work is not done again. */
+  #step(type: ResourceType, object: Backup | Restore, work: (signal: AbortSignal) => Promise<object>): [string, Task] {
+    const parts = this.#parts;
+    const outcome = async (signal: AbortSignal): Promise<object> => {
+      for (let tries = 1; ; tries++) {
+        try {
+          signal.throwIfAborted();
+          return await work(signal);
+        } catch (error) {
+          signal.throwIfAborted();
+          const failure = classify(error);
+          if (tries === TRIES || !PASSING.has(failure.reason)) return phaseOf(parts, object, "Failed", failure);
+          await writeStatus(parts, type, object, phaseOf(parts, object, object.status?.phase ?? "", failure)).catch(
+            () => {},
+          );
+          await parts.clock.sleep(Math.min(2_000 * 2 ** tries, LONGEST_PAUSE_MS), signal);
+        }
+      }
+    };
+    const finish = async (signal: AbortSignal) => {
+      const status = await outcome(signal);
+      for (;;) {
+        try {
+          return await writeStatus(parts, type, object, status);
+        } catch (error) {
+          parts.log.warn({ name: object.metadata.name }, `its result is not written yet: ${classify(error).message}`);
+          await parts.clock.sleep(5_000, signal);
+        }
+      }
+    };
+    return [
+      `${type.kind} ${object.metadata.name} ${object.metadata.uid} ${object.status?.phase}`,
+      { word: "", work: finish },
+    ];
+  }
+
+  #mine<T extends BackupStore | Backup | Restore>(cache: WatchCache<T>): T[] {
+    return cache.list().filter(({ status }) => status?.nodeName === this.#parts.node);
+  }
+}

@@ -1,0 +1,98 @@
+import {
+  agentManager,
+  BACKUP_STORES,
+  type Backup,
+  type BackupStore,
+  type Finding,
+  findCondition,
+  inPhase,
+  type Restore,
+} from "../../crds/index.ts";
+import { execute, type KubeObject, patch, type ResourceType, rfc3339, SECRETS } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { ConsistentSets, SnapshotParts } from "../snapshots/index.ts";
+import type { Storages } from "../storage/index.ts";
+import { type Boot, holderOf } from "./locks.ts";
+import { withRepository } from "./repository.ts";
+import type { Restic } from "./restic.ts";
+
+export interface BackupParts
+  extends Pick<
+    SnapshotParts,
+    "node" | "namespace" | "host" | "client" | "clock" | "log" | "owner" | "drivers" | "sendLast"
+  > {
+  /** The path of restic on the host. */
+  readonly restic: string;
+  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guest" | "guests" | "jobs" | "nodes" | "resource">;
+  readonly storages: Pick<Storages, "of">;
+  readonly sets: Pick<ConsistentSets, "close" | "list" | "open" | "release" | "take">;
+  /** Keeps the guest from moving. Undefined: it moves. */
+  readonly claim: (guest: string) => (() => void) | undefined;
+}
+
+export const STATE = "/var/lib/quorate/backups";
+const PROGRESS_MS = 3_000;
+
+export async function withStore<T>(
+  parts: BackupParts,
+  which: string | BackupStore,
+  signal: AbortSignal,
+  work: (restic: Restic, store: BackupStore) => Promise<T>,
+): Promise<T> {
+  const { client, namespace, host } = parts;
+  const store = typeof which === "string" ? await client.get(BACKUP_STORES, { namespace, name: which }) : which;
+  if (store === undefined) throw new QuorateError("StoreMissing", `there is no BackupStore "${which}"; create it`);
+  const { secretName: name } = store.spec;
+  const unfit = (why: string) =>
+    new QuorateError("StoreSecretInvalid", `BackupStore "${store.metadata.name}": Secret "${name}" ${why}`);
+  const found = await client.get(SECRETS, { namespace, name }).catch((error: unknown) => {
+    throw classify(error).reason === "Forbidden"
+      ? unfit("is not granted to agents yet; if this lasts, see the log of the controllers")
+      : error;
+  });
+  if (found === undefined) throw unfit("does not exist; create it");
+  const secret = Object.fromEntries(
+    Object.entries(found.data ?? {}).map(([key, value]) => [key, Buffer.from(value, "base64")]),
+  );
+  const holder = holderOf(await bootOf(parts));
+  return withRepository({ host, program: parts.restic, store, secret, holder, signal }, (restic) =>
+    work(restic, store),
+  );
+}
+
+export async function bootOf({ caches, node, host }: BackupParts): Promise<Boot> {
+  return { cluster: caches.cluster()?.metadata.uid ?? "", node, bootId: await host.bootId() };
+}
+
+export function isDamaged(store: BackupStore): boolean {
+  return findCondition(store, "Verified")?.status === "False";
+}
+
+export function writeStatus(parts: BackupParts, type: ResourceType, { metadata }: KubeObject, status: object) {
+  const change = { metadata: { uid: metadata.uid }, status };
+  return execute(parts.client, patch(type, metadata, change, agentManager(parts.node), "status"));
+}
+
+export function phaseOf(
+  parts: BackupParts,
+  object: Backup | Restore,
+  phase: string,
+  why: Pick<Finding, "reason" | "message">,
+) {
+  return inPhase(object, phase, why, rfc3339(parts.clock.wallMs()));
+}
+
+/** Writes the progress with rate and remaining time, at a low rate. A write that fails is left out. */
+export function progressOf(parts: BackupParts, type: ResourceType, object: KubeObject) {
+  const begunMs = parts.clock.elapsedMs();
+  let toldMs = begunMs;
+  return (bytes: number, total: number): void => {
+    const nowMs = parts.clock.elapsedMs();
+    if (nowMs - toldMs < PROGRESS_MS || bytes === 0) return;
+    toldMs = nowMs;
+    const bytesPerSecond = Math.ceil((bytes * 1000) / (nowMs - begunMs));
+    const progress = { bytes, total, bytesPerSecond, etaSeconds: Math.ceil((total - bytes) / bytesPerSecond) };
+    writeStatus(parts, type, object, { progress }).catch(() => {});
+  };
+}

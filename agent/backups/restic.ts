@@ -1,0 +1,166 @@
+/** Runs restic on the host against one repository, and gives its failures a reason. */
+import { createInterface } from "node:readline";
+import { QuorateError, type Reason } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import { backupOf, hostOf, type Label, type ResticSnapshot, type StoredBackup, type Summary } from "./format.ts";
+
+export interface ResticOptions {
+  readonly host: Host;
+  /** The path of restic on the host. */
+  readonly program: string;
+  /** The name of the BackupStore. */
+  readonly store: string;
+  /** With the repository and the credentials. */
+  readonly env: Readonly<Record<string, string>>;
+  readonly args: readonly string[];
+  /** Never shown, whatever a server answers. */
+  readonly secrets: readonly string[];
+  /** The host name in its locks. */
+  readonly holder: string;
+  readonly signal: AbortSignal;
+}
+
+export interface Message extends Summary {
+  readonly message_type?: string;
+  readonly snapshot_id?: string;
+  readonly bytes_done?: number;
+  readonly bytes_restored?: number;
+}
+
+interface Call {
+  readonly folder?: string;
+  /** Is told each line of JSON, which is not collected then. */
+  readonly onMessage?: (message: Message) => void;
+}
+
+/** Without capabilities, root obeys file modes: restic cannot read a placeholder. And it ends with the agent. */
+const CONFINED = ["--bounding-set=-all", "--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
+/** Gives a command a host name of its own, which no program does in one step. The script is constant, and reads only its arguments. */
+const NAMED = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"'];
+const FULL = /no space left|quota.*exceeded|exceeds? .*quota|insufficient storage|storage.*full|SSH_FX_NO_SPACE/i;
+const DENIED =
+  /access denied|permission denied \(|\(40[13]\)|signature we calculated|access key id|host key verification/i;
+const UNWRITABLE = /: (permission denied|read-only file system)/;
+const AWAY =
+  /host is down|connection (refused|reset|timed out|closed)|no such host|no route to host|i\/o timeout|unreachable|could not resolve|unable to start the sftp session|x509:|\(50[234]\)/i;
+/** Restic would try for a quarter of an hour. That is right for an outage during a run, but not for these. */
+const HOPELESS = /^Stat\(<config.*retrying after/;
+const REMEDIES = {
+  WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",
+  StoreFull: "it is full; add room, or discard backups",
+  StoreAccessDenied: "access was denied; check the credentials in its Secret, and the rights on the repository",
+  StoreUnreachable: "it cannot be reached; check its address, and the network of this node",
+  StoreMissing: "there is no repository at its location; bring it back, or recreate the BackupStore to begin a new one",
+  StoreLocked: "another restic has locked it; the lock of one that was killed ends within 30 minutes",
+  BackupIncomplete: "the earlier backup does not have all unchanged pieces",
+  StoreDamaged: "the repository has errors; see restic check, and the manual on backups",
+  StoreFailed: "restic failed",
+} satisfies Partial<Record<Reason, string>>;
+
+export class Restic {
+  readonly host: Host;
+  readonly signal: AbortSignal;
+  readonly store: string;
+  readonly #options: ResticOptions;
+
+  constructor(options: ResticOptions) {
+    this.#options = options;
+    this.host = options.host;
+    this.signal = options.signal;
+    this.store = options.store;
+  }
+
+  /** The snapshots that Quorate made, of one guest or of all in any namespace, oldest first. */
+  async list(of?: Pick<Label, "guest" | "namespace">): Promise<StoredBackup[]> {
+    return (await this.listing(of)).stored;
+  }
+
+  /** `hasGaps`: restic has passed over snapshots that it could not read. */
+  async listing(of?: Pick<Label, "guest" | "namespace">): Promise<{ stored: StoredBackup[]; hasGaps: boolean }> {
+    const host = of === undefined ? [] : [`--host=${hostOf(of)}`];
+    const result = await this.#once(["snapshots", "--no-lock", "--json", "--tag=quorate", ...host], {});
+    // It prints an empty list then, and reports success.
+    if (result.code !== 0 || /could not load snapshots/.test(result.said)) throw this.#failure("snapshots", result);
+    const all = (JSON.parse(result.output) as ResticSnapshot[]).flatMap((each) => backupOf(each) ?? []);
+    return { stored: all.sort((a, b) => a.timeMs - b.timeMs), hasGaps: /^Ignoring /m.test(result.said) };
+  }
+
+  read(id: string, file: string): Promise<string> {
+    return this.run(["dump", "--no-lock", id, `/${file}`]);
+  }
+
+  /** Removes the locks of dead processes if one is in the way. @returns the output */
+  async run(args: readonly string[], call: Call = {}): Promise<string> {
+    let result = await this.#once(args, call);
+    if (result.code === 11) {
+      await this.#once(["unlock"], {});
+      result = await this.#once(args, call);
+    }
+    if (result.code === 0) return result.output;
+    throw this.#failure(args[0], result);
+  }
+
+  #failure(command: string | undefined, result: { code: number | null; said: string }): QuorateError {
+    const reason = reasonOf(command, result.code, result.said);
+    const said = this.#options.secrets.reduce((text, secret) => text.replaceAll(secret, "***"), result.said);
+    const lines = said.trim().replaceAll(/\s*\n\s*/g, " | ");
+    return new QuorateError(reason, `BackupStore "${this.store}": ${REMEDIES[reason]} (${lines.slice(-600)})`);
+  }
+
+  async #once(args: readonly string[], { folder = "/", onMessage }: Call) {
+    const { host, program, holder, env, signal } = this.#options;
+    signal.throwIfAborted();
+    const confined = ["env", "-C", folder, "setpriv", ...CONFINED, program];
+    const child = host.spawn("unshare", [...NAMED, holder, ...confined, ...args, ...this.#options.args], {
+      stdio: ["ignore", "pipe", "pipe"],
+      env: { ...env, TZ: "UTC", RESTIC_PROGRESS_FPS: "0.5" },
+    });
+    // On this signal restic removes its lock.
+    const stop = () => {
+      child.kill("SIGTERM");
+      setTimeout(() => child.kill("SIGKILL"), 10_000).unref();
+    };
+    signal.addEventListener("abort", stop);
+    let output = "";
+    let retries = 0;
+    const said: string[] = [];
+    if (child.stdout !== null && child.stderr !== null) {
+      createInterface(child.stdout).on("line", (line) => {
+        if (onMessage === undefined) output += line;
+        else onMessage(parsed(line));
+      });
+      createInterface(child.stderr).on("line", (line) => {
+        if (retries > 2) return;
+        if (said.push(parsed(line).message ?? line) > 12) said.splice(4, 1);
+        if ((HOPELESS.test(line) || (/retrying after/.test(line) && FULL.test(line))) && ++retries > 2) stop();
+      });
+    }
+    const code = await new Promise<number | null>((resolve) => {
+      child.on("close", resolve).on("error", (error) => resolve(-said.push(error.message)));
+    });
+    signal.removeEventListener("abort", stop);
+    signal.throwIfAborted();
+    return { code, output, said: said.join("\n") };
+  }
+}
+
+function parsed(line: string): Message & { message?: string } {
+  try {
+    return line.startsWith("{") ? JSON.parse(line) : {};
+  } catch {
+    return {};
+  }
+}
+
+function reasonOf(command: string | undefined, code: number | null, said: string): keyof typeof REMEDIES {
+  if (code === 12) return "WrongPassword";
+  if (code === 11) return "StoreLocked";
+  if (code === 3 && command === "backup") return "BackupIncomplete";
+  if (FULL.test(said) && command !== "restore") return "StoreFull";
+  if (DENIED.test(said)) return "StoreAccessDenied";
+  if (UNWRITABLE.test(said) && command !== "restore") return "StoreAccessDenied";
+  if (AWAY.test(said)) return "StoreUnreachable";
+  if (code === 10 || /bucket does not exist/i.test(said)) return "StoreMissing";
+  if (command === "backup" && /no matching ID|failed to load snapshot/.test(said)) return "BackupIncomplete";
+  return /repository contains errors/.test(said) ? "StoreDamaged" : "StoreFailed";
+}

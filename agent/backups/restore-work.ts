@@ -1,0 +1,223 @@
+/** Disks are downloaded beside the volumes first. So a restore that fails or is killed on the way has changed nothing. */
+import {
+  BACKUPS,
+  type ClusterStorage,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  implicitResource,
+  RESTORE_ANNOTATION,
+  RESTORES,
+  type Restore,
+} from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { type GuestDefinition, guestDefinition, vmidOf } from "../guests/index.ts";
+import type { Host } from "../host/index.ts";
+import { journalFile, readJournal, writeJournal } from "../snapshots/index.ts";
+import { compactTime, openScratch, removeScratch, type StorageDriver } from "../storage/index.ts";
+import { isSameRun, requireOwnDisks } from "./backup-work.ts";
+import { MANIFESTS_FILE } from "./format.ts";
+import { load, openBackup } from "./load.ts";
+import { type BackupParts, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
+
+type Volume = GuestDefinition["volumes"][number];
+
+interface Source {
+  readonly storeName: string;
+  readonly id?: string | undefined;
+  readonly guestName?: string | undefined;
+}
+
+interface Downloaded {
+  readonly ref: Volume;
+  readonly storage: StorageDriver;
+  readonly image: string;
+  readonly sizeBytes: number;
+}
+
+const TIMEOUT_MS = 3_600_000;
+/** Has the vmid of each Restore in place that was done, by its uid. One that returns with a backup of etcd must not roll the guest back again. */
+const RESTORED = `${STATE}/restored`;
+/** Has a file for each download under way, named after the vmid. */
+const DOWNLOADS = `${STATE}/downloads`;
+
+/** @returns the next status */
+export async function readDefinition(parts: BackupParts, restore: Restore, signal: AbortSignal): Promise<object> {
+  const { storeName, id } = await sourceOf(parts, restore);
+  const text = await withStore(parts, storeName, signal, (restic) => restic.read(id, MANIFESTS_FILE));
+  return { definition: JSON.stringify((JSON.parse(text) as { items: unknown[] }).items[0]) };
+}
+
+/** The first disks of a guest with `spec.source.backup`. */
+export async function fillFromBackup(parts: BackupParts, guest: Guest, signal: AbortSignal) {
+  const { uid = "", annotations = {}, name } = guest.metadata;
+  const source = guest.spec.source?.backup;
+  if (source === undefined) throw new QuorateError("NotSupported", `this agent does not know the source of "${name}"`);
+  const restores =
+    RESTORE_ANNOTATION in annotations ? await parts.client.list(RESTORES, { namespace: parts.namespace }) : undefined;
+  const restore = restores?.items.find(({ metadata }) => metadata.uid === annotations[RESTORE_ANNOTATION]);
+  return withDisks(parts, { guest, source, restore, signal }, async (disks) => {
+    for (const { ref, storage, image, sizeBytes } of disks)
+      await storage.ensureVolume(ref, { sizeBytes, image, guest: uid });
+  });
+}
+
+/** @returns the next status */
+export async function restoreInPlace(parts: BackupParts, restore: Restore, signal: AbortSignal): Promise<object> {
+  const { client, host, namespace, owner } = parts;
+  const key = { namespace, name: restore.status?.guestName ?? "" };
+  const notStopped = (why: string) => new QuorateError("NotStopped", `Guest "${key.name}" ${why}`);
+  const stopped = async (before?: Guest) => {
+    const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
+    if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
+    requireOwnDisks(parts, guest);
+    const { spec, status } = resource ?? implicitResource(guest);
+    if ((spec.state === "Started" && status?.state !== "Error") || !(await owner().isAtRest(guest)))
+      throw notStopped(`is not stopped; first: kubectl quorate stop ${key.name} -n ${namespace}`);
+    if (before !== undefined && !isSameRun(guest, before))
+      throw notStopped("has run or was changed meanwhile, so its disks stay; restore again");
+    return guest;
+  };
+  const completed = (message: string) => phaseOf(parts, restore, "Completed", { reason: "Completed", message });
+  const { uid = "" } = restore.metadata;
+  const done = await host.readFile(`${RESTORED}/${uid}`);
+  if (done !== undefined) {
+    const vmid = Number(done);
+    const left = await readJournal(host, vmid);
+    if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
+    return completed(`${key.name} was restored before`);
+  }
+  const guest = await stopped();
+  const { volumes } = guestDefinition(guest, namespace);
+  // Another node could start the guest between two disks: it does not see the journal.
+  if (volumes.length > 1 && volumes.some(({ storage }) => parts.storages.of(storage)?.shared))
+    throw new QuorateError(
+      "NotSupported",
+      `Guest "${key.name}" has several volumes, and one on a shared storage; restore it as a new guest`,
+    );
+  const source = await sourceOf(parts, restore);
+  const { filled } = await withDisks(parts, { guest, source, restore, signal }, async (disks) => {
+    await stopped(guest);
+    await owner().whileStopped(key.name, async () => {
+      // It may have waited for a move, after which the disks here are a copy.
+      const now = await client.get(GUESTS, key);
+      if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
+      requireOwnDisks(parts, now);
+      signal.throwIfAborted();
+      await replaceAll(parts, guest, disks, uid);
+    });
+  });
+  await parts.sendLast(guest, signal);
+  const kept = "see kubectl quorate recovery-points for what they held";
+  return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
+}
+
+/** Each disk is replaced at once or not at all. While several may be a mixture, the journal keeps the guest from being started or copied. */
+async function replaceAll({ host, clock }: BackupParts, guest: Guest, disks: readonly Downloaded[], restore: string) {
+  const vmid = vmidOf(guest);
+  const volumes = disks.map(({ ref: { volume } }) => ({ volume }));
+  const left = await readJournal(host, vmid);
+  const mixed = left?.volumes.find(({ volume }) => !volumes.some((each) => each.volume === volume));
+  if (mixed !== undefined)
+    throw new QuorateError(
+      "NotRestored",
+      `an interrupted restore may have changed volume "${mixed.volume}", which this backup lacks; choose another backup`,
+    );
+  if (disks.length > 1 || left !== undefined) await writeJournal(host, { vmid, restore, volumes });
+  for (const disk of disks) await replace(host, disk, guest.metadata.uid ?? "", clock.wallMs());
+  await host.writeFileAtomic(`${RESTORED}/${restore}`, String(vmid), { mode: 0o600 });
+  await host.removeFile(journalFile(vmid));
+}
+
+async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloaded, guest: string, wallMs: number) {
+  await storage.replication?.finishBranch(ref);
+  // A disk that is lost has nothing to keep.
+  if ((await storage.inspect([ref]))[0]?.exists !== true)
+    return void (await storage.ensureVolume(ref, { sizeBytes, image, guest }));
+  const { path } = await storage.activate(ref, guest);
+  const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: TIMEOUT_MS });
+  await run("chmod", "0600", "--", image);
+  if (storage.branches !== undefined) return storage.branches.replace(ref, image, wallMs);
+  await run("ln", "--", path, `${path}.before-${compactTime(wallMs)}`);
+  await run("mv", "-T", "--", image, path);
+  await run("sync", "--file-system", "--", path);
+}
+
+/** Downloads the guest's volumes that the backup has. */
+async function withDisks(
+  parts: BackupParts,
+  order: { guest: Guest; source: Source; restore: Restore | undefined; signal: AbortSignal },
+  work: (disks: readonly Downloaded[]) => Promise<void>,
+): Promise<{ dataTime: string; filled: string[] }> {
+  const { host, namespace } = parts;
+  const { guest, source, restore, signal } = order;
+  const { vmid, volumes } = guestDefinition(guest, namespace);
+  const configs = (parts.caches.cluster()?.spec.storages ?? []).filter(
+    ({ name }) => parts.storages.of(name) !== undefined && volumes.some(({ storage }) => storage === name),
+  );
+  try {
+    await host.writeFileAtomic(`${DOWNLOADS}/${vmid}`, JSON.stringify(configs), { mode: 0o600 });
+    const folders = new Map<string, string>();
+    for (const config of configs) folders.set(config.name, await openScratch(host, config, vmid));
+    const { disks, timeMs } = await withStore(parts, source.storeName, signal, async (restic) => {
+      const backup = await openBackup(restic, {
+        id: source.id,
+        guest: source.guestName ?? guest.metadata.name,
+        namespace,
+      });
+      const found = backup.index.volumes.flatMap(({ name, sizeBytes }) => {
+        const ref = volumes.find(({ volume }) => volume === name);
+        if (ref === undefined) return [];
+        const [storage, scratch] = [parts.storages.of(ref.storage), folders.get(ref.storage)];
+        if (storage === undefined || scratch === undefined)
+          throw new QuorateError("StorageMissing", `storage "${ref.storage}" is not on ${parts.node}`);
+        const image = `${scratch}/${name}.raw`;
+        return { name, ref, storage, scratch, image, path: image, sizeBytes: Math.max(sizeBytes, ref.sizeBytes) };
+      });
+      if (found.length === 0)
+        throw new QuorateError(
+          "BackupNotFound",
+          `the backup has no volume of Guest "${guest.metadata.name}"; restore it as a new guest`,
+        );
+      for (const { path, sizeBytes } of found)
+        await host.run("truncate", ["-s", String(sizeBytes), "--", path], { timeoutMs: TIMEOUT_MS });
+      await load(restic, backup, found, restore && progressOf(parts, RESTORES, restore));
+      return { disks: found, timeMs: backup.timeMs };
+    });
+    await work(disks);
+    return { dataTime: rfc3339(timeMs), filled: disks.map(({ name }) => name) };
+  } finally {
+    await removeDownload(parts, vmid, configs);
+  }
+}
+
+async function removeDownload({ host, log }: BackupParts, vmid: number, configs: readonly ClusterStorage[]) {
+  try {
+    for (const config of configs) await removeScratch(host, config, vmid);
+    await host.removeFile(`${DOWNLOADS}/${vmid}`);
+  } catch (error) {
+    log.warn({ vmid }, `a download stays until the agent restarts: ${classify(error).message}`);
+  }
+}
+
+/** Those that a killed agent or a reset has left. */
+export async function removeLeftDownloads(parts: BackupParts): Promise<void> {
+  const { host, caches, node } = parts;
+  for (const vmid of (await host.folders.list(DOWNLOADS)).map(Number).filter(Number.isInteger)) {
+    const configs = JSON.parse(String(await host.readFile(`${DOWNLOADS}/${vmid}`))) as ClusterStorage[];
+    // On a shared storage, the guest's new node may be downloading into the same folder.
+    const hasLeft = caches.guests().some(({ status }) => status?.vmid === vmid && status.nodeName !== node);
+    await removeDownload(
+      parts,
+      vmid,
+      configs.filter(({ shared }) => !(shared && hasLeft)),
+    );
+  }
+}
+
+async function sourceOf({ client, namespace }: BackupParts, { spec: { backupName: name } }: Restore) {
+  const backup = await client.get(BACKUPS, { namespace, name });
+  if (backup?.status?.id !== undefined) return { storeName: backup.spec.storeName, id: backup.status.id };
+  throw new QuorateError("BackupNotFound", `there is no complete Backup "${name}"; see kubectl quorate backup list`);
+}

@@ -1,0 +1,75 @@
+/** NFS and CIFS shares. Each piece of work has a mount of its own, for as long as it takes. */
+import type { FolderStore } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { CommandError, type Host } from "../host/index.ts";
+
+/** Nothing in it is ever removed recursively: it may still be a share. */
+const SHARES = "/run/quorate/shares";
+const TIMEOUT_MS = 120_000;
+/** With `soft`, a server that is away fails the run. A hard mount would hold restic in the kernel until the server returns. */
+const OPTIONS = ["soft", "nosuid", "nodev", "noexec"];
+const DENIED = /access denied|permission denied|not permitted/i;
+const MISSING = /no such file or directory/i;
+
+export interface Share {
+  readonly program: string;
+  readonly debianPackage: string;
+  readonly source: string;
+  readonly options: readonly string[];
+}
+
+/** @param credentials makes the file for a CIFS server @returns undefined for a folder of the host */
+export async function shareOf(
+  { nfs, cifs }: FolderStore,
+  credentials: () => Promise<string>,
+): Promise<Share | undefined> {
+  if (nfs !== undefined) {
+    const source = `${nfs.server.includes(":") ? `[${nfs.server}]` : nfs.server}:${nfs.export}`;
+    // Restic locks by files, so version 3 needs no rpc.statd.
+    const options = ["retry=0", "nolock", ...(nfs.version === undefined ? [] : [`vers=${nfs.version}`])];
+    return { program: "mount.nfs", debianPackage: "nfs-common", source, options };
+  }
+  if (cifs === undefined) return undefined;
+  // A shared connection would accept a wrong password while another run has the right one.
+  const options = ["nosharesock", `credentials=${await credentials()}`];
+  return { program: "mount.cifs", debianPackage: "cifs-utils", source: `//${cifs.server}/${cifs.share}`, options };
+}
+
+export function mountPointOf(run: string): string {
+  return `${SHARES}/${run}`;
+}
+
+/** @throws QuorateError StoreAccessDenied, StoreMissing, StoreUnreachable, StoreFailed */
+export async function mountShare(host: Host, store: string, share: Share, run: string, signal: AbortSignal) {
+  await host.folders.make(SHARES, 0o700);
+  // Restic has no capabilities, so it cannot write into this folder if the share leaves it.
+  await host.folders.make(mountPointOf(run), 0o500);
+  const args = [share.source, mountPointOf(run), "-o", [...OPTIONS, ...share.options].join()];
+  try {
+    await host.run(share.program, args, { timeoutMs: TIMEOUT_MS, signal });
+  } catch (error) {
+    signal.throwIfAborted();
+    const { reason, message } = classify(error);
+    const said = (error instanceof CommandError && error.stderr.trim().split("\n")[0]) || message;
+    const failed = (remedy: string) => `BackupStore "${store}": ${share.source} is not mounted; ${remedy} (${said})`;
+    if (reason === "CommandNotFound")
+      throw new QuorateError("StoreFailed", failed(`install ${share.debianPackage} on this node`));
+    if (DENIED.test(said))
+      throw new QuorateError("StoreAccessDenied", failed("let the server admit this node, or correct the Secret"));
+    if (MISSING.test(said)) throw new QuorateError("StoreMissing", failed("check its name on the server"));
+    throw new QuorateError("StoreUnreachable", failed("check the server, and the network of this node"));
+  }
+}
+
+/** Asks nothing of the server, which may be away. It is no error if the share is not mounted. */
+export async function unmountShare(host: Host, run: string): Promise<void> {
+  const point = mountPointOf(run);
+  const detach = ["--lazy", "--no-canonicalize", "--internal-only", point];
+  await host.run("umount", detach, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 32] });
+  await host.run("rmdir", [point], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+}
+
+/** Those that an agent left when it was killed. */
+export async function unmountLeftShares(host: Host): Promise<void> {
+  for (const run of await host.folders.list(SHARES)) await unmountShare(host, run);
+}

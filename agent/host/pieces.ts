@@ -1,0 +1,121 @@
+/** A disk as a folder of files, which is how a backup holds it. Names are relative to that folder. */
+import { once } from "node:events";
+import { type FileHandle, lstat, mkdir, open, readFile, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+import { Worker } from "node:worker_threads";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Host } from "./host.ts";
+
+/** An empty file of this length and time, which nobody may read. */
+export type Placeholder = readonly [name: string, bytes: number, mtimeSeconds: number];
+
+interface Piece {
+  readonly name: string;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/** Synchronous calls are four times cheaper for many small files, and in a thread of their own they hold up nothing. */
+const PLACEHOLDERS = `
+const fs = process.getBuiltinModule("node:fs");
+const { folder, files } = process.getBuiltinModule("node:worker_threads").workerData;
+let made;
+for (const [name, bytes, time] of files) {
+  const parent = name.slice(0, name.lastIndexOf("/"));
+  if (parent !== made) fs.mkdirSync(folder + "/" + (made = parent), { recursive: true, mode: 0o700 });
+  const file = fs.openSync(folder + "/" + name, "wx", 0);
+  fs.ftruncateSync(file, bytes);
+  fs.futimesSync(file, time, time);
+  fs.closeSync(file);
+}`;
+
+export async function writePlaceholders(host: Host, folder: string, files: readonly Placeholder[]): Promise<void> {
+  if (files.length === 0) return;
+  const worker = new Worker(PLACEHOLDERS, { eval: true, workerData: { folder: host.path(folder), files } });
+  await once(worker, "exit").catch(failed(folder));
+}
+
+export class PieceReader {
+  readonly #disk: FileHandle;
+  readonly #folder: string;
+  readonly #buffer: Buffer;
+  readonly #zeros: Buffer;
+
+  private constructor(disk: FileHandle, folder: string, pieceBytes: number) {
+    this.#disk = disk;
+    this.#folder = folder;
+    this.#buffer = Buffer.alloc(pieceBytes);
+    this.#zeros = Buffer.alloc(pieceBytes);
+  }
+
+  static async open(host: Host, disk: string, folder: string, pieceBytes: number): Promise<PieceReader> {
+    return new PieceReader(await open(host.path(disk)).catch(failed(disk)), host.path(folder), pieceBytes);
+  }
+
+  /** @returns whether it was written. One with only zeros is not, unless `evenZeros` */
+  async copy({ name, offset, bytes }: Piece, mtimeSeconds: number, evenZeros: boolean): Promise<boolean> {
+    for (let at = 0; at < bytes; ) {
+      const { bytesRead } = await this.#disk.read(this.#buffer, at, bytes - at, offset + at).catch(failed(name));
+      if (bytesRead === 0) throw new QuorateError("FileNotReadable", `the disk ends within ${name}`);
+      at += bytesRead;
+    }
+    const data = this.#buffer.subarray(0, bytes);
+    if (!evenZeros && data.equals(this.#zeros.subarray(0, bytes))) return false;
+    const path = `${this.#folder}/${name}`;
+    try {
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await using file = await open(path, "wx", 0o600);
+      await file.writeFile(data);
+      await file.utimes(mtimeSeconds, mtimeSeconds);
+    } catch (error) {
+      failed(path)(error);
+    }
+    return true;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#disk.close();
+  }
+}
+
+/** Moves the pieces into a disk that has only zeros elsewhere. @throws QuorateError StoreDamaged: one is missing or has another length */
+export async function pourPieces(
+  host: Host,
+  { folder, disk, pieces }: { folder: string; disk: string; pieces: readonly Piece[] },
+  signal: AbortSignal,
+): Promise<void> {
+  const from = host.path(folder);
+  await using target = await open(host.path(disk), "r+").catch(failed(disk));
+  let checked = "";
+  for (const { name, offset, bytes } of pieces) {
+    signal.throwIfAborted();
+    // A repository can hold links and pipes too.
+    const path = `${from}/${name}`;
+    if (dirname(path) !== checked && !(await isPlainFolder(from, dirname(name)))) throw lacks(name);
+    checked = dirname(path);
+    const stats = await lstat(path).catch(() => undefined);
+    if (!stats?.isFile() || stats.size !== bytes) throw lacks(name);
+    const data = await readFile(path).catch(failed(path));
+    for (let at = 0; at < bytes; )
+      at += (await target.write(data, at, bytes - at, offset + at).catch(failed(disk))).bytesWritten;
+    await rm(path);
+  }
+  await target.sync().catch(failed(disk));
+}
+
+async function isPlainFolder(root: string, name: string): Promise<boolean> {
+  const stats = await lstat(`${root}/${name}`).catch(() => undefined);
+  return stats?.isDirectory() === true && (dirname(name) === "." || isPlainFolder(root, dirname(name)));
+}
+
+function lacks(name: string): QuorateError {
+  return new QuorateError("StoreDamaged", `the backup lacks ${name}; restore another one, and verify the store`);
+}
+
+function failed(path: string): (cause: unknown) => never {
+  return (cause) => {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const reason = code === "ENOSPC" || code === "EDQUOT" ? "NoSpace" : "StorageFailed";
+    throw new QuorateError(reason, `${path} on this host: ${message}`, { cause });
+  };
+}

@@ -1,0 +1,38 @@
+import { addRange, type ByteRange, type ChangeParser } from "../change-stream.ts";
+
+const RECORD_BYTES = 312;
+const MAGIC = 0x2f5bacbacn;
+const [OBJECT, FREE_OBJECTS, WRITE, FREE, END, SPILL] = [1, 2, 3, 4, 5, 7];
+/** Types of objects. */
+const [FILE, FOLDER, ZVOL] = [19, 20, 23];
+
+/** Reads a plain stream of `zfs send -i`. The ranges of all files count, which is too much at worst: a volume has one file. */
+export function* zfsChanges(): ChangeParser {
+  const begin = yield RECORD_BYTES;
+  if (begin.readBigUInt64LE(8) !== MAGIC) return undefined;
+  yield -begin.readUInt32LE(4);
+  const written: ByteRange[] = [];
+  const freed = new Map<number, ByteRange[]>();
+  const noDisks = new Set<number>();
+  for (;;) {
+    const record = yield RECORD_BYTES;
+    const long = (at: number) => Number(record.readBigUInt64LE(at));
+    const [kind, object, type] = [record.readUInt32LE(0), long(8), record.readUInt32LE(16)];
+    const isDisk = type === FILE || type === ZVOL;
+    if (kind === OBJECT) {
+      if (!isDisk) noDisks.add(object);
+      yield -Math.ceil(record.readUInt32LE(28) / 8) * 8;
+    } else if (kind === WRITE) {
+      // A name has changed, so the disk may be another file.
+      if (type === FOLDER) return undefined;
+      if (isDisk) addRange(written, long(24), long(32));
+      yield -long(32);
+    } else if (kind === FREE) {
+      const ranges = freed.get(object) ?? [];
+      freed.set(object, ranges);
+      addRange(ranges, long(16), long(24));
+    } else if (kind === SPILL) yield -long(16);
+    else if (kind === END) return { written, freed: [...freed].flatMap(([of, all]) => (noDisks.has(of) ? [] : all)) };
+    else if (kind !== FREE_OBJECTS) return undefined;
+  }
+}

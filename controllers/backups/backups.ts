@@ -1,0 +1,135 @@
+/** Leads each Backup through its phases, and chooses the node that reads it. Pure. */
+import {
+  BACKUP_IN_USE_LABEL,
+  BACKUPS,
+  type Backup,
+  type BackupStore,
+  backedUpVolumes,
+  findCondition,
+  type Guest,
+  hasEnded,
+  isSelected,
+  MANAGERS,
+  reachesStore,
+} from "../../crds/index.ts";
+import { patch, remove } from "../../kube/index.ts";
+import { tell, type Work } from "../runtime/index.ts";
+import { newest, nodesOf, storeNamed, timeOf, toPhase, type Why, type World } from "./world.ts";
+
+const COPY_WAIT_MS = 20 * 60_000;
+/** A snapshot grows with what the guest overwrites, so that of a backup by hand does not stay for ever. */
+const BASE_KEPT_MS = 7 * 86_400_000;
+const FAILURES_KEPT = 3;
+
+export function planBackups(world: World): Work[] {
+  return [...world.backupsOf].flatMap(([name, all]) => {
+    const guest = world.guests.find(({ metadata }) => metadata.name === name);
+    const failed = all.filter(({ status }) => status?.phase === "Failed").toSorted((a, b) => timeOf(b) - timeOf(a));
+    const spare = [...Map.groupBy(failed, ({ spec }) => spec.policyName).values()].flatMap((those) =>
+      those.slice(FAILURES_KEPT),
+    );
+    return all.flatMap((backup): Work[] => {
+      if (spare.includes(backup) || storeIsGone(world, backup)) return [remove(BACKUPS, backup)];
+      if (backup.spec.id !== undefined) return [];
+      const label = backup.metadata.labels?.[BACKUP_IN_USE_LABEL];
+      // It has come back from a backup of the objects, without its status. It asks for no new backup, and its store recreates it.
+      if (label === "false" && !hasEnded(backup)) return [remove(BACKUPS, backup)];
+      const wanted = String(!hasEnded(backup) || isBase(world, backup, all, guest));
+      if (label === wanted) return hasEnded(backup) ? [] : advance(world, backup, guest);
+      const metadata = { uid: backup.metadata.uid, labels: { [BACKUP_IN_USE_LABEL]: wanted } };
+      return [patch(BACKUPS, backup.metadata, { metadata }, MANAGERS.backups), ...tellFailure(backup)];
+    });
+  });
+}
+
+/** The object only shows what a store has. It returns with the store. */
+function storeIsGone(world: World, { spec, status }: Backup): boolean {
+  return status?.phase === "Completed" && storeNamed(world, spec.storeName) === undefined;
+}
+
+function tellFailure(regarding: Backup): Work[] {
+  const ready = findCondition(regarding, "Ready");
+  return ready?.status === "False"
+    ? [tell(ready.message, { regarding, type: "Warning", reason: "BackupFailed", action: "BackUp" })]
+    : [];
+}
+
+function isBase(world: World, backup: Backup, all: readonly Backup[], guest: Guest | undefined): boolean {
+  const { storeName } = backup.spec;
+  if (guest === undefined || backup.status?.snapshotName === undefined) return false;
+  const own = all.filter(({ spec, status }) => spec.storeName === storeName && status?.origin === undefined);
+  if (newest(own.filter(({ status }) => status?.phase === "Completed")) !== backup) return false;
+  const isScheduled = world.backupPolicies.some(
+    ({ spec }) => spec.storeName === storeName && isSelected(spec.guestSelector, guest),
+  );
+  return isScheduled || world.wallMs - timeOf(backup) < BASE_KEPT_MS;
+}
+
+function advance(world: World, backup: Backup, guest: Guest | undefined): Work[] {
+  const { guestName, storeName } = backup.spec;
+  const to = (phase: string, why: Why, nodeName?: string) => toPhase(world, BACKUPS, backup, phase, why, { nodeName });
+  const fail = (reason: string, message: string) => to("Failed", { reason, message });
+  const store = storeNamed(world, storeName);
+  const { phase = "Pending", nodeName = "" } = backup.status ?? {};
+  if (guest === undefined) return fail("UnknownGuest", `there is no Guest "${guestName}"`);
+  if (store === undefined) return fail("StoreMissing", `there is no BackupStore "${storeName}"; create it`);
+  const home = guest.status?.nodeName;
+  // A guest that moves gets no snapshot. Its new node takes it.
+  if (phase === "Running" || (phase === "Snapshotting" && home === nodeName))
+    return world.isLost(nodeName) ? fail("NodeLost", `${nodeName} was lost while it made the backup`) : [];
+  if (phase === "Waiting") return chooseReader(world, backup, guest, store);
+  if (!hasData(guest) || home === undefined)
+    return fail("DataMissing", `Guest "${guestName}" has no disks: it has never run, or has no volumes`);
+  if (world.isLost(home)) return fail("NodeLost", `${home}, the node of Guest "${guestName}", is lost`);
+  if (store.status?.repositoryId !== undefined)
+    return to("Snapshotting", { reason: "Snapshotting", message: `${home} takes its snapshot` }, home);
+  const ready = findCondition(store, "Ready");
+  // A new store is refused its Secret for a moment.
+  const isHopeless = ready?.status === "False" && world.wallMs - timeOf(backup) > 60_000;
+  return isHopeless
+    ? to("Failed", ready)
+    : to("Pending", { reason: "StoreNotReady", message: `BackupStore "${storeName}" is not opened yet` });
+}
+
+export function hasData(guest: Guest): boolean {
+  return guest.status?.vmid !== undefined && backedUpVolumes(guest).length > 0;
+}
+
+/** A scheduled backup waits for the next replication run, so that a copy is read and the guest's host stays quiet. A person does not wait. */
+function chooseReader(world: World, backup: Backup, guest: Guest, store: BackupStore): Work[] {
+  const { nodeName: home = "", snapshotName } = backup.status ?? {};
+  const to = (phase: string, reason: string, message: string, nodeName?: string) =>
+    toPhase(world, BACKUPS, backup, phase, { reason, message }, { nodeName });
+  const jobs = world.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  const isCopied = snapshotName !== undefined && backedUpVolumes(guest).every(({ replicate }) => replicate);
+  const others = isCopied ? nodesOf(world, store).filter((node) => node !== home) : [];
+  // A run takes along all snapshots that are older than its own.
+  const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
+  const current = others.filter((node) =>
+    copies.some(({ nodeName, creationTime }) => nodeName === node && Date.parse(creationTime) > timeOf(backup)),
+  );
+  const load = (node: string) =>
+    world.backups.filter(({ status }) => status?.phase === "Running" && status.nodeName === node).length;
+  const canHome = reachesStore(home, store) && !world.isLost(home);
+  const earlier = newest((world.backupsOf.get(guest.metadata.name) ?? []).filter(hasEnded));
+  // The copy may be why the last one failed.
+  const isHurried = canHome && (backup.spec.policyName === undefined || earlier?.status?.phase === "Failed");
+  const [copy] = isHurried ? [] : current.toSorted((a, b) => load(a) - load(b));
+  if (copy !== undefined) return to("Running", "Uploading", `it is read from the copy on ${copy}`, copy);
+  const untilMs = timeOf(backup) + (canHome ? COPY_WAIT_MS : 86_400_000);
+  const isComing = jobs.some(
+    ({ spec, status }) =>
+      !spec.suspend &&
+      others.includes(status?.targetNodeName ?? "") &&
+      Date.parse(status?.nextSyncTime ?? "") < untilMs,
+  );
+  if (!isHurried && isComing && world.wallMs < untilMs)
+    return to("Waiting", "WaitingForCopy", "it is read from a copy after the next replication run");
+  if (canHome) return to("Running", "Uploading", `it is read on ${home}`, home);
+  if (world.isLost(home)) return to("Failed", "NodeLost", `${home} was lost before a copy had the snapshot`);
+  return to(
+    "Failed",
+    "StoreUnreachable",
+    `no node in nodeNames of BackupStore "${store.metadata.name}" has the guest's data; add ${home}, or replicate the guest`,
+  );
+}

@@ -1,0 +1,68 @@
+import { type Backup, hadDisks, hasEnded, type Restore } from "../../crds/index.ts";
+import { apart, attempt, type Controller, inOrder, NOTHING, type Snapshot } from "../runtime/index.ts";
+import { planBackups } from "./backups.ts";
+import { planPolicy, planStore } from "./policies.ts";
+import { planRestore } from "./restores.ts";
+import type { World } from "./world.ts";
+
+/** Schedules have minutes, and what a backup waits for (a copy, a silent agent) is not worth a plan at each of its changes. */
+const BUSY_MS = 5_000;
+const MINUTE_MS = 60_000;
+
+export function backupsController(): Controller<never, Record<never, never>> {
+  const withoutProgress = (object: Backup | Restore | undefined) =>
+    object === undefined
+      ? ""
+      : JSON.stringify([
+          object.metadata.uid,
+          object.metadata.generation,
+          object.metadata.labels,
+          object.status?.phase,
+          "definition" in (object.status ?? {}),
+        ]);
+  return {
+    name: "backups",
+    retryWithinMs: BUSY_MS,
+    reads: {
+      backupStores: true,
+      backupPolicies: true,
+      backups: withoutProgress,
+      restores: withoutProgress,
+      guests: (guest) =>
+        guest?.spec.source?.backup === undefined
+          ? ""
+          : JSON.stringify([guest.status?.nodeName, guest.status?.source, hadDisks(guest)]),
+    },
+    gather: {},
+    plan: (snapshot, _memory, { wallMs }) => {
+      const { backupStores, backupPolicies, backups, restores } = snapshot;
+      if (backupStores.length + backupPolicies.length + backups.length + restores.length === 0)
+        return { work: NOTHING };
+      const world = worldOf(snapshot, wallMs);
+      const open = restores.filter((each) => !hasEnded(each));
+      const isBusy =
+        open.length > 0 ||
+        !backups.every(hasEnded) ||
+        backupStores.some(({ status }) => status?.nodeName === undefined);
+      return {
+        work: apart(
+          ...backupStores.flatMap((store) => planStore(world, store)),
+          ...backupPolicies.flatMap((policy) => planPolicy(world, policy)),
+          ...planBackups(world),
+          ...open.map((restore) => attempt(() => inOrder(...planRestore(world, restore)))),
+        ),
+        lookAgainMs: isBusy ? BUSY_MS : MINUTE_MS - (wallMs % MINUTE_MS),
+      };
+    },
+  };
+}
+
+function worldOf(snapshot: Snapshot, wallMs: number): World {
+  const agents = snapshot.agents();
+  const isLost = (node: string) => {
+    const sight = agents.get(node)?.sight;
+    return sight?.state === "Silent" ? sight.forSeconds >= 60 : sight?.state !== "Alive";
+  };
+  const alive = [...agents].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : [])).toSorted();
+  return { ...snapshot, backupsOf: Map.groupBy(snapshot.backups, ({ spec }) => spec.guestName), alive, isLost, wallMs };
+}

@@ -1,0 +1,3 @@
+/** Schedules backups, chooses the nodes that work on them, and creates restored guests. */
+export { backupsController } from "./controller.ts";
+export { showBackups } from "./metrics.ts";

@@ -1,0 +1,154 @@
+/** Creates the Backups of policies, and asks for work on stores. Pure. */
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import {
+  BACKUP_POLICIES,
+  BACKUP_STORES,
+  BACKUPS,
+  type Backup,
+  type BackupPolicy,
+  type BackupStore,
+  conditionOf,
+  findCondition,
+  hasEnded,
+  isSelected,
+  MANAGERS,
+  REFRESH_ANNOTATION,
+} from "../../crds/index.ts";
+import { applyStatus, create, identityOf, rfc3339 } from "../../kube/index.ts";
+import { conditionWrite } from "../conditions.ts";
+import { dueAfter } from "../replication/index.ts";
+import type { Work } from "../runtime/index.ts";
+import { hasData } from "./backups.ts";
+import { newest, nodesOf, statusPatch, storeNamed, timeOf, type Why, type World } from "./world.ts";
+
+const TRIES = 3;
+const RETRY_MS = 300_000;
+const HOUR_MS = 3_600_000;
+
+export function planPolicy(world: World, policy: BackupPolicy): Work[] {
+  const { metadata, spec, status } = policy;
+  const guests = world.guests.filter((guest) => isSelected(spec.guestSelector, guest) && hasData(guest));
+  const own = (guest: string) =>
+    (world.backupsOf.get(guest) ?? []).filter((each) => each.spec.policyName === metadata.name);
+  // A time from a clock that was ahead must not hold up the schedule.
+  const due = dueAfter(
+    spec,
+    Math.min(world.wallMs, Date.parse(status?.lastScheduleTime ?? metadata.creationTimestamp ?? "")),
+  );
+  const isDue = "dueMs" in due && due.dueMs <= world.wallMs && !spec.suspend;
+  const lastScheduleTime = isDue ? rfc3339(world.wallMs) : status?.lastScheduleTime;
+  const next = isDue ? dueAfter(spec, world.wallMs) : due;
+  const problem = problemOf(world, policy, due);
+  const failed = guests
+    .flatMap((guest) => newest(own(guest.metadata.name).filter(hasEnded)) ?? [])
+    .filter((each) => each.status?.phase === "Failed");
+  const why = problem ?? (failed[0] && failure(failed[0], failed.length));
+  const fine = { reason: spec.suspend ? "Suspended" : "Scheduled", message: `it selects ${guests.length} guests` };
+  const ready = { type: "Ready", status: why === undefined ? "True" : "False", ...(why ?? fine) } as const;
+  const wanted = {
+    observedGeneration: metadata.generation ?? 0,
+    guests: guests.length,
+    ...(lastScheduleTime !== undefined && { lastScheduleTime }),
+    ...("dueMs" in next && Number.isFinite(next.dueMs) && !spec.suspend && { nextScheduleTime: rfc3339(next.dueMs) }),
+    conditions: [conditionOf(ready, status?.conditions, metadata.generation, rfc3339(world.wallMs))],
+  };
+  if (!isDeepStrictEqual(wanted, status))
+    return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
+  // The names come from the stored time, so a cache that lags cannot make one twice.
+  if (problem !== undefined || spec.suspend || lastScheduleTime === undefined) return [];
+  return guests.flatMap(({ metadata: { name } }) => backupIfDue(world, policy, name, own(name), lastScheduleTime));
+}
+
+function problemOf(world: World, { spec }: BackupPolicy, due: ReturnType<typeof dueAfter>): Why | undefined {
+  if ("problem" in due) return { reason: "InvalidSchedule", message: due.problem };
+  if (storeNamed(world, spec.storeName) !== undefined) return undefined;
+  return { reason: "StoreMissing", message: `there is no BackupStore "${spec.storeName}"; create it` };
+}
+
+function failure(backup: Backup, count: number): Why {
+  const { reason = "", message = "" } = findCondition(backup, "Ready") ?? {};
+  return { reason, message: `the last backup of ${count} of its guests failed. ${backup.metadata.name}: ${message}` };
+}
+
+function backupIfDue(
+  world: World,
+  policy: BackupPolicy,
+  guestName: string,
+  own: readonly Backup[],
+  slot: string,
+): Work[] {
+  const { name: policyName } = policy.metadata;
+  const stem = `${guestName}-${policyName}-${slot.replaceAll(/\D/g, "").replace(/^(.{8})(.{6}).*/, "$1-$2")}`;
+  const tries = own.filter(({ metadata }) => metadata.name.startsWith(stem));
+  const isOver = ({ status }: Backup) =>
+    status?.phase === "Failed" && world.wallMs - Date.parse(status.completionTime ?? "") >= RETRY_MS;
+  if (!own.every(hasEnded) || tries.length >= TRIES || !tries.every(isOver)) return [];
+  const { storeName, bandwidth } = policy.spec;
+  const metadata = { namespace: world.namespace, name: tries.length === 0 ? stem : `${stem}-${tries.length + 1}` };
+  const spec = {
+    guestName,
+    storeName,
+    policyName,
+    state: "Kept" as const,
+    ...(bandwidth !== undefined && { bandwidth }),
+  };
+  return [create(BACKUPS, { metadata, spec }, MANAGERS.backups)];
+}
+
+/** Chooses the node that looks after the store, and tells it when there is something to do: after changes, and once an hour. */
+export function planStore(world: World, store: BackupStore): Work[] {
+  const { metadata, spec, status = {} } = store;
+  const candidates = nodesOf(world, store);
+  const stays =
+    status.nodeName !== undefined &&
+    !world.isLost(status.nodeName) &&
+    spec.nodeNames?.includes(status.nodeName) !== false;
+  const nodeName = stays ? status.nodeName : candidates[0];
+  const say = (type: string, why: Why) => {
+    const write = conditionWrite(
+      BACKUP_STORES,
+      store,
+      { type, status: "Unknown", ...why },
+      MANAGERS.backups,
+      rfc3339(world.wallMs),
+    );
+    return write === undefined ? [] : [write];
+  };
+  if (nodeName === undefined)
+    return say("Ready", {
+      reason: "NoNode",
+      message: "no node that may reach it has an agent; see kubectl quorate nodes",
+    });
+  const due = dueAfter(
+    spec.verification,
+    Date.parse(status.lastVerificationAttemptTime ?? metadata.creationTimestamp ?? ""),
+  );
+  const dueMs = "dueMs" in due ? due.dueMs : Number.POSITIVE_INFINITY;
+  const own = world.backups.filter(
+    (each) => each.spec.storeName === metadata.name && each.spec.id === undefined && hasEnded(each),
+  );
+  const causes = [
+    [
+      metadata.generation,
+      metadata.annotations?.[REFRESH_ANNOTATION],
+      dueMs <= world.wallMs,
+      Math.floor(world.wallMs / HOUR_MS),
+    ],
+    own
+      .map((each) => each.status?.completionTime ?? timeOf(each))
+      .toSorted()
+      .at(-1),
+    world.backups.filter((each) => each.spec.state === "Discarded").map((each) => each.metadata.uid),
+    world.backupPolicies.map((each) => [each.metadata.uid, each.spec.retention]),
+  ];
+  const request = createHash("sha256").update(JSON.stringify(causes)).digest("hex").slice(0, 16);
+  const nextVerificationTime = Number.isFinite(dueMs) ? rfc3339(dueMs) : null;
+  const wanted = { observedGeneration: metadata.generation, nodeName, request, nextVerificationTime };
+  if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
+    return [statusPatch(BACKUP_STORES, store, wanted)];
+  // A known damage matters more.
+  return "problem" in due && findCondition(store, "Verified")?.status !== "False"
+    ? say("Verified", { reason: "InvalidSchedule", message: due.problem })
+    : [];
+}

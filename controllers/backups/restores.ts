@@ -1,0 +1,172 @@
+/** Leads each Restore through its phases, and creates the Guest of one that is not in place. Pure. */
+import {
+  type Backup,
+  cloneSpec,
+  DRILL_LABEL,
+  findCondition,
+  GUESTS,
+  type Guest,
+  type GuestMachine,
+  hadDisks,
+  MANAGERS,
+  notesOf,
+  RESTORE_ANNOTATION,
+  RESTORES,
+  type Restore,
+  reachesStore,
+} from "../../crds/index.ts";
+import { create, patch } from "../../kube/index.ts";
+import type { Work } from "../runtime/index.ts";
+import { nodesOf, storeNamed, toPhase, type World } from "./world.ts";
+
+type To = (phase: string, reason: string, message: string, nodeName?: string) => Work[];
+
+/** A Restore that is applied together with its store waits for the first listing. It must not lie in wait for longer. */
+const WAIT_MS = 600_000;
+
+export function planRestore(world: World, restore: Restore): Work[] {
+  const { metadata, spec, status = {} } = restore;
+  const backup = world.backups.find((each) => each.metadata.name === spec.backupName && each.status?.id !== undefined);
+  const guestName = status.guestName ?? spec.guestName ?? backup?.spec.guestName;
+  const to: To = (phase, reason, message, nodeName) =>
+    toPhase(world, RESTORES, restore, phase, { reason, message }, { nodeName, ...(guestName && { guestName }) });
+  const guest = world.guests.find((each) => each.metadata.name === guestName);
+  if (guest !== undefined && guest.metadata.annotations?.[RESTORE_ANNOTATION] === metadata.uid)
+    return [...keepHardware(restore, guest), ...follow(guest, to)];
+  if (status.phase === "Running" && !spec.inPlace)
+    return to("Failed", "UnknownGuest", `Guest "${guestName}" was deleted`);
+  if (status.phase === "Running")
+    return world.isLost(status.nodeName ?? "")
+      ? to("Failed", "NodeLost", `${status.nodeName} was lost; restore again`)
+      : mark(restore);
+  const isLate = world.wallMs - Date.parse(metadata.creationTimestamp ?? "") > WAIT_MS;
+  const store = backup && storeNamed(world, backup.spec.storeName);
+  if (backup === undefined || store === undefined)
+    return to(
+      isLate ? "Failed" : "Pending",
+      "BackupNotFound",
+      `there is no complete Backup "${spec.backupName}"; see kubectl quorate backup list`,
+    );
+  const node = spec.inPlace ? guest?.status?.nodeName : spec.nodeName;
+  if (node !== undefined && (world.isLost(node) || !reachesStore(node, store)))
+    return to(
+      "Failed",
+      "NodeNotReady",
+      `${node} has no agent, or is not in nodeNames of BackupStore "${store.metadata.name}"`,
+    );
+  if (spec.inPlace) {
+    if (node === undefined)
+      return to("Failed", "UnknownGuest", `there is no Guest "${guestName}" with a node; restore it as a new guest`);
+    const refusal = whyNotInPlace(restore, backup, isLate);
+    return refusal === undefined
+      ? [...to("Running", "Downloading", `${node} downloads the disks`, node), ...mark(restore)]
+      : to("Failed", "Aborted", refusal);
+  }
+  if (guest !== undefined)
+    return to("Failed", "NameTaken", `Guest "${guestName}" exists; restore in place, or choose another name`);
+  if (isLate)
+    return to(
+      "Failed",
+      "NotRestored",
+      `Guest "${guestName}" could not be created; the log of the controllers says why`,
+    );
+  const [reader] = nodesOf(world, store);
+  if (status.definition === undefined)
+    return reader === undefined
+      ? to("Pending", "NoNode", "no node that reaches the store has an agent")
+      : to("Preparing", "Preparing", "the guest's definition is read", node ?? reader);
+  const made = newGuest(world, restore, backup, store.spec.nodeNames === undefined ? node : status.nodeName);
+  const known = world.clusters.flatMap((cluster) => cluster.spec.storages ?? []).map(({ name }) => name);
+  const lacking = made.spec.volumes.find(({ storageName }) => !known.includes(storageName));
+  if (lacking !== undefined)
+    return to(
+      "Failed",
+      "StorageMissing",
+      `this cluster has no storage "${lacking.storageName}"; choose one of ${known.join(", ")}`,
+    );
+  return [create(GUESTS, made, MANAGERS.backups)];
+}
+
+function whyNotInPlace({ metadata, spec }: Restore, { status }: Backup, isLate: boolean): string | undefined {
+  // Objects that return from a backup of Kubernetes must not roll a guest back.
+  if (RESTORE_ANNOTATION in (metadata.annotations ?? {}))
+    return "this Restore was carried out before; create a new one";
+  if (isLate) return "this Restore was not begun within ten minutes; create a new one";
+  if (status?.origin === undefined || spec.guestName !== undefined) return undefined;
+  return `the backup is of the cluster in namespace "${status.origin}"; if you mean it, name the guest that gets it (--as)`;
+}
+
+function mark({ metadata }: Restore): Work[] {
+  const change = { metadata: { annotations: { [RESTORE_ANNOTATION]: metadata.uid } } };
+  return RESTORE_ANNOTATION in (metadata.annotations ?? {})
+    ? []
+    : [patch(RESTORES, metadata, change, MANAGERS.backups)];
+}
+
+function follow(guest: Guest, to: To): Work[] {
+  const { name } = guest.metadata;
+  const { nodeName, source } = guest.status ?? {};
+  const { state, reason = "Downloading", message = "its disks are downloaded" } = source ?? {};
+  if (state === "Filled" && hadDisks(guest))
+    return to("Completed", "Completed", `Guest "${name}" has the disks of the backup`, nodeName);
+  if (state === "Failed") return to("Failed", reason, `${message}. Guest "${name}" tries again until it is deleted`);
+  const unplaced = nodeName === undefined ? findCondition(guest, "Ready") : undefined;
+  return to("Running", unplaced?.reason ?? reason, unplaced?.message ?? message, nodeName);
+}
+
+function definitionOf({ status }: Restore): Guest {
+  return JSON.parse(status?.definition ?? "") as Guest;
+}
+
+/** Under its own name, it is the same machine. Under another, it is a clone. Neither starts by itself: the first one may still run somewhere. */
+function newGuest(world: World, restore: Restore, backup: Backup, node: string | undefined) {
+  const was = definitionOf(restore);
+  const name = restore.status?.guestName ?? "";
+  const isSame = name === was.metadata.name;
+  const source = { backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "" } };
+  const {
+    vmid: _vmid,
+    initialNodeName: _node,
+    runStrategy,
+    machine,
+    volumes = [],
+    ...rest
+  } = (isSame ? undefined : cloneSpec(was.spec, source)) ?? was.spec;
+  // The vmid is in its hardware addresses, and in the instance id of cloud-init.
+  const vmid = was.status?.vmid;
+  const isFree =
+    !world.guests.some((each) => [each.spec.vmid, each.status?.vmid].includes(vmid)) &&
+    !world.inventories.some(({ status }) => status?.disks?.some((disk) => disk.vmid === vmid));
+  const spec = {
+    ...rest,
+    onBoot: false,
+    source,
+    volumes: volumes.map((volume) => ({ ...volume, storageName: restore.spec.storageName ?? volume.storageName })),
+    ...(machine !== undefined && { machine: withoutReferences(machine) }),
+    ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
+    ...(isSame && isFree && vmid !== undefined && { vmid }),
+    ...(node !== undefined && { initialNodeName: node }),
+  };
+  const annotations = { ...notesOf(was.metadata), [RESTORE_ANNOTATION]: restore.metadata.uid ?? "" };
+  // With the label of a drill, its disks would be temporary.
+  const { [DRILL_LABEL]: _drill, ...labels } = isSame ? (was.metadata.labels ?? {}) : {};
+  return { metadata: { namespace: world.namespace, name, labels, annotations }, spec };
+}
+
+/** Only somebody who may read a Secret may name it. What these gave is on the disks. */
+function withoutReferences({ image: _image, cloudInit, ...machine }: GuestMachine): GuestMachine {
+  if (cloudInit === undefined) return machine;
+  const { password: _password, userData: _userData, networkData: _networkData, ...plain } = cloudInit;
+  return { ...machine, cloudInit: plain };
+}
+
+/** Windows and UEFI must find their devices where they were. The generation ID is left out: the data are older. */
+function keepHardware(restore: Restore, { metadata, status }: Guest): Work[] {
+  const was = definitionOf(restore);
+  if (was.status?.hardware === undefined || status?.hardware !== undefined) return [];
+  const { generationId: _, ...rest } = was.status.hardware;
+  const hardware = metadata.name === was.metadata.name ? rest : { ...rest, uuid: metadata.uid };
+  return [
+    patch(GUESTS, metadata, { metadata: { uid: metadata.uid }, status: { hardware } }, MANAGERS.backups, "status"),
+  ];
+}

@@ -1,0 +1,64 @@
+import {
+  type Backup,
+  type BackupStore,
+  type Finding,
+  inPhase,
+  MANAGERS,
+  type Restore,
+  reachesStore,
+} from "../../crds/index.ts";
+import { type KubeObject, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
+import type { Snapshot } from "../runtime/index.ts";
+
+export interface World
+  extends Pick<
+    Snapshot,
+    "clusters" | "guests" | "inventories" | "jobs" | "namespace" | "backupStores" | "backupPolicies" | "backups"
+  > {
+  /** By the name of the guest. */
+  readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;
+  /** Nodes whose agent answers, sorted. */
+  readonly alive: readonly string[];
+  /** Nodes that are fenced, gone, or silent for a minute. A restart of an agent is shorter, and its work goes on after it. */
+  readonly isLost: (node: string) => boolean;
+  readonly wallMs: number;
+}
+
+export type Why = Pick<Finding, "reason" | "message">;
+
+/** On the revision that was looked at, since an agent writes the same status. */
+export function statusPatch(type: ResourceType, { metadata }: KubeObject, status: object): Write {
+  const { uid, resourceVersion } = metadata;
+  return patch(type, metadata, { metadata: { uid, resourceVersion }, status }, MANAGERS.backups, "status");
+}
+
+/** Nothing if the object says so already. */
+export function toPhase(
+  world: World,
+  type: ResourceType,
+  object: Backup | Restore,
+  phase: string,
+  why: Why,
+  more: { nodeName?: string | undefined; guestName?: string } = {},
+): Write[] {
+  const { status } = object;
+  const isSame = status?.phase === phase && status.conditions?.[0]?.message === why.message;
+  if (isSame && (more.nodeName ?? status.nodeName) === status.nodeName) return [];
+  return [statusPatch(type, object, { ...inPhase(object, phase, why, rfc3339(world.wallMs)), ...more })];
+}
+
+export function storeNamed({ backupStores }: World, name: string): BackupStore | undefined {
+  return backupStores.find(({ metadata }) => metadata.name === name);
+}
+
+export function nodesOf({ alive }: World, store: BackupStore): string[] {
+  return alive.filter((node) => reachesStore(node, store));
+}
+
+export function timeOf({ metadata, status }: Backup): number {
+  return Date.parse(status?.dataTime ?? metadata.creationTimestamp ?? "");
+}
+
+export function newest(backups: readonly Backup[]): Backup | undefined {
+  return backups.toSorted((a, b) => timeOf(a) - timeOf(b)).at(-1);
+}

@@ -1,0 +1,284 @@
+/** The controller, one agent's part and the plugin, with the chart's roles and policies, on real btrfs and restic. Placement and the guest are played. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { execa } from "execa";
+import { NodeBackups } from "../../agent/backups/index.ts";
+import { digestOf, quickRepository, STORAGES } from "../../agent/backups/testing/index.ts";
+import { SourceTurns } from "../../agent/replication/index.ts";
+import { nodeSnapshots, readJournal } from "../../agent/snapshots/index.ts";
+import { Storages } from "../../agent/storage/index.ts";
+import { btrfsMissing, type StorageHost, startBtrfsNode } from "../../agent/storage/testing/index.ts";
+import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
+import { Controllers } from "../../controllers/controllers.ts";
+import { applyAll } from "../../controllers/membership/testing/index.ts";
+import {
+  API_VERSION,
+  BACKUP_STORES,
+  BACKUPS,
+  CLUSTERS,
+  findCondition,
+  GUESTS,
+  nodeLeaseName,
+  RESTORES,
+} from "../../crds/index.ts";
+import { createLease, KubeClient, renewLease, WatchCache } from "../../kube/index.ts";
+import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { waitFor } from "../../lab/index.ts";
+import { systemClock as clock } from "../../lib/clock.ts";
+import { processLog } from "../../lib/log.ts";
+import { LONG } from "../../lib/testing/long.ts";
+import { resticBinary } from "../../tools/index.ts";
+
+const [namespace, node, log] = ["lab", "n1", processLog("test")];
+const storages = [
+  { name: "tank", type: "Btrfs", path: "/srv/tank" },
+  { name: "plain", type: "Directory", path: "/srv/plain" },
+];
+const volumes = ["root", "data"].map((name) => ({ name, storageName: "tank", size: "8Mi" }));
+const guestSpec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU", kernel: "tiny" }, volumes };
+const diskOf = (volume: string) => `/srv/tank/vm-100-${volume}/live/disk.raw`;
+const until = <T>(what: string, holds: () => Promise<T>) => waitFor(holds, 120_000, what, { intervalMs: 500 });
+
+describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing() }, () => {
+  let plane: ControlPlane;
+  let machine: StorageHost;
+  let admin: KubeClient;
+  let isMoving = false;
+  const end = new AbortController();
+  const running: Promise<unknown>[] = [];
+  const sh = (line: string) => machine.host.run("sh", ["-ec", line], { timeoutMs: 60_000 });
+  const scribble = (volume: string, mib: number) =>
+    sh(`dd if=/dev/urandom of=${diskOf(volume)} bs=1M count=${mib} conv=notrunc,fsync`);
+  const digests = () => volumes.map(({ name }) => digestOf(machine.host, diskOf(name)));
+  const plugin = async (...words: string[]) => {
+    const options = { env: { KUBECONFIG: plane.kubeconfig }, timeout: 120_000 };
+    return (
+      await execa(
+        join(import.meta.dirname, "../../bin/kubectl-quorate"),
+        ["backup", ...words, "-n", namespace],
+        options,
+      )
+    ).stdout;
+  };
+  const setStatus = (name: string, status: object, kind = "guest") =>
+    plane.kubectl([
+      "patch",
+      kind,
+      name,
+      "-n",
+      namespace,
+      "--subresource=status",
+      "--type=merge",
+      "-p",
+      JSON.stringify({ status }),
+    ]);
+  const backups = async () => (await admin.list(BACKUPS, { namespace })).items;
+  const backUp = async (name: string) => {
+    await applyAll(plane, namespace, [
+      { kind: "Backup", metadata: { name }, spec: { guestName: "web", storeName: "vault" } },
+    ]);
+    const ended = async () => (await backups()).find((one) => one.metadata.name === name && one.status?.completionTime);
+    return (await until(`Backup ${name}`, ended))?.status;
+  };
+  const createAs = (user: string, object: object) =>
+    plane.kubectl(["create", "--dry-run=server", "--validate=false", `--as=${user}`, "-n", namespace, "-f", "-"], {
+      input: JSON.stringify({ apiVersion: API_VERSION, ...object }),
+    });
+  const store = () => admin.get(BACKUP_STORES, { namespace, name: "vault" });
+
+  async function startAgent() {
+    const { host } = machine;
+    const client = await agentClient(plane, namespace, node);
+    const cluster = await admin.get(CLUSTERS, { namespace, name: "lab" });
+    const guests = new WatchCache({ client, type: GUESTS, namespace, name: "guests", clock, log });
+    await guests.start();
+    const caches = {
+      ...{ cluster: () => cluster, continues: () => true, jobs: () => [], nodes: () => [], resource: () => undefined },
+      ...{ guests: () => guests.list(), guest: (name: string) => guests.get(`${namespace}/${name}`) },
+      subscribe: (onChange: () => void) => guests.subscribe(onChange),
+    };
+    const parts = {
+      ...{ node, namespace, host, client, clock, log, caches, sendLast: async () => {} },
+      claim: () => (isMoving ? undefined : () => {}),
+      storages: new Storages({ host, node, cluster: () => cluster }),
+      drivers: { quiesce: async () => async () => {} },
+      owner: () => ({ isAtRest: async () => true, whileStopped: (_: string, work: () => Promise<void>) => work() }),
+    };
+    const snapshots = nodeSnapshots({
+      ...parts,
+      turns: (vmid) => SourceTurns.of(host, vmid),
+      guests: {
+        here: () => [],
+        holds: ({ metadata, status }) => setStatus(metadata.name, { volumes: status?.volumes }).then(() => 1),
+      },
+      fromBackup: (guest, signal) => agent.fill(guest, signal),
+    });
+    const agent: NodeBackups = new NodeBackups({ ...parts, sets: snapshots.sets, restic: await resticBinary() });
+    const key = { namespace, name: nodeLeaseName(node) };
+    let lease = await createLease(client, key, { holder: `${node}/boot-1`, durationSeconds: 10 });
+    const renew = async () => {
+      for (; !end.signal.aborted; await clock.sleep(1_000)) lease = await renewLease(client, lease, {});
+    };
+    running.push(
+      snapshots.run(end.signal),
+      agent.run(end.signal),
+      renew().finally(() => guests.stop()),
+    );
+    const guest = guests.get(`${namespace}/web`)?.metadata.uid ?? "";
+    for (const { name: volume } of volumes)
+      await parts.storages.of("tank")?.ensureVolume({ vmid: 100, volume }, { sizeBytes: 8 * 2 ** 20, guest });
+  }
+
+  before(async () => {
+    [plane, machine] = await Promise.all([startApiWithAccess(), startBtrfsNode(512 * 2 ** 20)]);
+    await sh("for folder in /var/cache /var/lib /srv; do mount -t tmpfs tmpfs $folder; done; mkdir /srv/plain");
+    await sh(`mount -m --bind ${STORAGES.Btrfs.path} /srv/tank`);
+    quickRepository(machine.host.path("/run/store"));
+    admin = KubeClient.fromKubeconfig(plane.kubeconfig);
+    await plane.kubectl(["create", "namespace", namespace]);
+    await plane.kubectl([
+      "create",
+      "secret",
+      "generic",
+      "vault",
+      "-n",
+      namespace,
+      "--from-literal=RESTIC_PASSWORD=correct horse",
+    ]);
+    const verification = { schedule: "*/1", dataPercent: 100 };
+    await applyAll(plane, namespace, [
+      { kind: "Cluster", metadata: { name: "lab" }, spec: { links: [{ network: "10.6.0.0/24" }], storages } },
+      { kind: "ClusterNode", metadata: { name: node }, spec: {} },
+      { kind: "Guest", metadata: { name: "web" }, spec: guestSpec },
+      {
+        kind: "BackupStore",
+        metadata: { name: "vault" },
+        spec: { secretName: "vault", folder: { path: "/run/store" }, verification },
+      },
+    ]);
+    await setStatus("web", { nodeName: node, lastNodeName: node, vmid: 100, volumes });
+    const options = { clock, log, identity: "test", releaseNamespace: RELEASE_NAMESPACE };
+    const controllers = new Controllers({
+      ...options,
+      client: await controllersClient(plane),
+      only: ["backups", "images"],
+    });
+    await controllers.start();
+    running.push(
+      controllers
+        .lead({ identity: "test", incarnation: "1", mayAct: () => true, signal: end.signal })
+        .finally(() => controllers.stop()),
+    );
+    await startAgent();
+    await until("the store", async () => findCondition(await store(), "Ready")?.status === "True");
+  });
+  after(async () => {
+    end.abort();
+    await Promise.allSettled(running);
+    await machine?.[Symbol.asyncDispose]();
+    await plane?.stop();
+  });
+
+  let first: string[] = [];
+
+  it("read only what changed, and keep one snapshot as the base", async () => {
+    for (const { name } of volumes) await scribble(name, 4);
+    first = digests();
+    assert.equal((await backUp("first"))?.phase, "Completed");
+    await scribble("data", 1);
+    assert.equal((await backUp("second"))?.readBytes, 2 ** 20);
+    const versions = () => machine.host.folders.list("/srv/tank/vm-100-root/versions");
+    await until("the older snapshot to go", async () => (await versions()).length === 1);
+  });
+
+  it("are restored only by somebody who may create Guests", async () => {
+    const kubectl = (...words: string[]) => plane.kubectl([...words, "-n", namespace]);
+    await kubectl("create", "role", "restorer", "--verb=create", "--resource=restores.quorate.dev");
+    await kubectl("create", "rolebinding", "restorer", "--role=restorer", "--user=restorer");
+    const restore = { kind: "Restore", metadata: { name: "other" }, spec: { backupName: "first" } };
+    await until("the role", () => kubectl("auth", "can-i", "create", "restores.quorate.dev", "--as=restorer"));
+    await assert.rejects(createAs("restorer", restore), /needs the right to create Guests/);
+    const controllers = `system:serviceaccount:${RELEASE_NAMESPACE}:quorate-controllers`;
+    const metadata = { name: "other", annotations: { "quorate.dev/restore": "uid" } };
+    const guest = { kind: "Guest", metadata, spec: { ...guestSpec, source: { backup: { storeName: "vault" } } } };
+    for (const other of [
+      { metadata: { name: "other" } },
+      { spec: guestSpec },
+      { spec: { ...guest.spec, runStrategy: "Always" } },
+    ])
+      await assert.rejects(createAs(controllers, { ...guest, ...other }), /the stopped guests of Restores/);
+    await createAs(controllers, guest);
+  });
+
+  if (!LONG) return;
+
+  it("get their objects back from the store", async () => {
+    const policy = { guestSelector: {}, storeName: "vault", schedule: "*/1", retention: { last: 1 } };
+    await applyAll(plane, namespace, [{ kind: "BackupPolicy", metadata: { name: "often" }, spec: policy }]);
+    await plane.kubectl(["delete", "backup", "first", "-n", namespace]);
+    assert.match(await plugin("list", "--refresh"), /first +web +vault .*Completed/);
+  });
+
+  it("are restored in place, and lock disks that are a mixture until a restore succeeds", async () => {
+    const obstacle = join(diskOf("data"), "../.disk.raw.partial");
+    await sh(`mkdir ${obstacle}`);
+    await assert.rejects(plugin("restore", "first", "--in-place"), /Failed/);
+    assert.deepEqual((await readJournal(machine.host, 100))?.volumes, [{ volume: "root" }, { volume: "data" }]);
+    await sh(`rm -r ${obstacle}`);
+    await plugin("restore", "first", "--in-place");
+    assert.deepEqual([digests(), await readJournal(machine.host, 100)], [first, undefined]);
+  });
+
+  it("are not restored again when a backup of etcd brings the Restore back", async () => {
+    await scribble("data", 1);
+    const later = digests();
+    const last = async () => (await admin.list(RESTORES, { namespace })).items.at(-1);
+    await setStatus((await last())?.metadata.name ?? "", { phase: "Running" }, "restore");
+    await until("its answer", async () => (await last())?.status?.phase === "Completed");
+    assert.deepEqual(digests(), later);
+  });
+
+  it("are restored as a new guest on another kind of storage", async () => {
+    await assert.rejects(plugin("restore", "first"), /exists/);
+    const restored = plugin("restore", "first", "--as", "twin", "--storage", "plain");
+    await Promise.race([restored, until("the Guest", () => admin.get(GUESTS, { namespace, name: "twin" }))]);
+    await setStatus("twin", { nodeName: node, vmid: 101 });
+    await restored;
+    assert.deepEqual(
+      volumes.map(({ name }) => digestOf(machine.host, `/srv/plain/vm-101-${name}/disk.raw`)),
+      first,
+    );
+  });
+
+  it("are made by schedule, verified, and discarded", async () => {
+    await plugin("discard", "second");
+    const isScheduled = async () =>
+      (await backups()).filter(({ spec, status }) => spec.policyName && status?.phase === "Completed");
+    await until(
+      "backups of both guests",
+      async () => new Set((await isScheduled()).map(({ spec }) => spec.guestName)).size === 2,
+    );
+    await until("the removal", async () => (await backups()).every(({ metadata }) => metadata.name !== "second"));
+    await until("a verification", async () => findCondition(await store(), "Verified")?.status === "True");
+  });
+
+  it("wait while the guest moves, and then depend on its new node", async () => {
+    await plane.kubectl(["delete", "backuppolicy", "often", "-n", namespace]);
+    isMoving = true;
+    await assert.rejects(plugin("create", "web", "--timeout=3s"), /is not done after 3s\. It goes on/);
+    const waiting = async () => (await backups()).find(({ metadata }) => /^web-\d/.test(metadata.name));
+    await until("its turn", async () => (await waiting())?.status?.phase === "Snapshotting");
+    await setStatus("web", { nodeName: "n2" });
+    await until("its end", async () => (await waiting())?.status?.phase === "Failed");
+    assert.match(findCondition(await waiting(), "Ready")?.message ?? "", /n2, the node of Guest "web", is lost/);
+    await setStatus("web", { nodeName: node });
+    isMoving = false;
+  });
+
+  it("fail when the repository is gone, and no empty one takes its place", async () => {
+    await sh("mv /run/store /run/away");
+    assert.equal(findCondition({ status: await backUp("third") }, "Ready")?.reason, "StoreMissing");
+    await until("the store to say so", async () => findCondition(await store(), "Ready")?.reason === "StoreMissing");
+  });
+});

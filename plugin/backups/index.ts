@@ -1,0 +1,1 @@
+export { addBackups, startBackup } from "./command.ts";
