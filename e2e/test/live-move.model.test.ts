@@ -1,0 +1,31 @@
+/** The protocol of a live migration (controllers/ha/step/live-move.pml), checked by spin. Each rule is shown to be needed by breaking it. */
+import assert from "node:assert/strict";
+import { resolve } from "node:path";
+import { describe, it } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { search } from "./spin.ts";
+
+const model = resolve(import.meta.dirname, "../../controllers/ha/step/live-move.pml");
+
+const DEFECTS = {
+  "the target is told before the mark is durable": "TELLS_BEFORE_MARK",
+  "the target's Lease does not name the guest": "UNANNOUNCED",
+  "something else resumes a paused source": "RESUMES_FORGOTTEN",
+  "the source forgets its mark before the handover is on record": "FORGETS_UNRECORDED",
+  "a complete target gives up by itself": "GIVES_UP_WHEN_COMPLETE",
+  "the mark is a write to the API server": "API_IN_PAUSE",
+  "the source starts a guest that it has handed over": "STARTS_WITH_MARK",
+  "a recovery does not wait for the target": "RECOVERS_AT_ONCE",
+};
+
+describe("a live migration, model-checked", () => {
+  it("runs the guest once, on its newest data, and leaves it paused for no API server", async () => {
+    const verdict = await search(model, `-DFAULTS=${LONG ? 10 : 3}`);
+    assert.match(verdict, /errors: 0\n/);
+    assert.ok(Number(/(\d+) states, stored/.exec(verdict)?.[1]) > 1000, verdict);
+  });
+
+  for (const [defect, flag] of LONG ? Object.entries(DEFECTS) : [])
+    it(`fails when ${defect}`, async () =>
+      assert.match(await search(model, "-DFAULTS=6", `-D${flag}`), /assertion violated/));
+});
