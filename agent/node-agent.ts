@@ -44,6 +44,10 @@ export class NodeAgent {
       onChange: () => this.#lrm?.poke(),
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
+      sayNow: async (signal) => {
+        if (this.#lrm === undefined) throw new QuorateError("LeaseNotHeld", "the agent does not hold its Lease yet");
+        await this.#lrm.sayNow(signal);
+      },
       permit: () => {
         if (this.#lrm === undefined) throw new StartRefused("AgentStarts", "the agent does not decide anything yet");
         return this.#lrm.permit;
@@ -76,6 +80,7 @@ export class NodeAgent {
     await reset.read();
     // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.
     await resumeHeldGuests(this.#parts.drivers, this.#log).catch(() => {});
+    await this.#parts.moves?.begin(signal);
     await caches.start();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
@@ -155,6 +160,7 @@ export class NodeAgent {
       keeper,
       owner,
       guests,
+      moves: this.#parts.moves,
       look: () => {
         this.#aliveAt = clock.elapsedMs();
         return surroundings({ ...this.#parts, node });

@@ -23,6 +23,7 @@ import { otherMembers } from "./ha/index.ts";
 import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
+import { clusterRecords, HostMechanics, LiveMoves, type Mechanics } from "./migration/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
@@ -44,6 +45,8 @@ export interface PartsOptions extends NodeAgentOptions {
   /** See `SleepWatchOptions.renewedAt`. */
   readonly renewedAt: () => number | undefined;
   readonly permit: () => StartPermit;
+  /** See `Lrm.sayNow`. */
+  readonly sayNow: (signal: AbortSignal) => Promise<void>;
 }
 
 export type NodeParts = HostParts & GuestParts & ReturnType<typeof reportParts>;
@@ -61,6 +64,7 @@ export interface GuestParts {
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
+  readonly moves?: LiveMoves | undefined;
   readonly inventory: Pick<Inventory, "close" | "look" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "look">;
   readonly sleep: Pick<SleepWatch, "look">;
@@ -104,6 +108,7 @@ interface Replaced {
   readonly storageDrivers?: Readonly<Record<string, OpenStorage>>;
   readonly guestDrivers?: readonly GuestDriver[];
   readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
+  readonly mechanics?: (options: ConstructorParameters<typeof HostMechanics>[0]) => Mechanics;
 }
 
 function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: HostParts, onEvent: () => void) {
@@ -154,6 +159,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
     runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     onFault: (regarding, { reason, message: note }) =>
       events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
+    migrations: () => moves,
     renewedAt,
     onChange,
   });
@@ -181,12 +187,35 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
     sendLast: (guest, signal) => replication.sendLast(guest, signal),
     claim: (name, target) => replication.claimForMove(name, target),
   });
-  const sleep = sleepWatch(given, parts, drivers);
+  const moves = liveMoves(given, parts, { ...others, storages, drivers, media, replication, guests, inventory });
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, snapshots.restores(), guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, sleep };
-  return { ...others, storages, drivers, media, ...made };
+  const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, moves };
+  return { ...others, storages, drivers, media, ...made, sleep: sleepWatch(given, parts, drivers) };
+}
+
+function liveMoves(
+  options: PartsOptions & Replaced,
+  { caches, corosync, keeper, shutdown }: HostParts,
+  parts: ReturnType<typeof driverParts> & { replication: NodeReplication; guests: GuestWatch; inventory: Inventory },
+): LiveMoves {
+  const { mechanics: mechanicsOf = (given) => new HostMechanics(given) } = options;
+  const mechanics = mechanicsOf({
+    ...{ ...options, ...parts },
+    guest: (name) => caches.guest(name),
+    answer: (from, request): Promise<void> => moves.answer(from, request),
+  });
+  const records = clusterRecords({
+    ...{ ...options, caches },
+    announce: options.sayNow,
+    guests: parts.guests,
+    isArmed: () => keeper.status?.armed === true,
+    goesDown: () => shutdown.requested,
+    members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),
+  });
+  const moves: LiveMoves = new LiveMoves({ ...options, mechanics, records });
+  return moves;
 }
 
 function sleepWatch(

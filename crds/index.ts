@@ -78,6 +78,16 @@ export {
   type WithoutHa,
   withoutHa,
 } from "./lifecycle.ts";
+export {
+  formatMoves,
+  isSameMove,
+  MOVES_ANNOTATION,
+  type MoveFigures,
+  type MoveReport,
+  type MoveReports,
+  parseMoves,
+  type SourcePhase,
+} from "./live-moves.ts";
 export { lackingHardware, whyNotStartable } from "./machine-fit.ts";
 export {
   CORDONED,

@@ -15,7 +15,6 @@ const machine = { volumes: [{ name: "root", storageName: "local", size: "1Gi" }]
 /** Objects that are in order without a setting. */
 const SOUND: Record<NotYet["kind"], object> = {
   Guest: { ...guest, machine: {}, ...machine },
-  Migration: { guestName: "web1", targetNodeName: "n2" },
 };
 
 /** Objects that have all of the settings together. */
@@ -29,7 +28,6 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
     },
   ],
   ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],
-  ["Migration", { guestName: "web1", targetNodeName: "n2", mode: "Live" }],
 ];
 
 let controlPlane: ControlPlane;

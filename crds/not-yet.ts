@@ -3,7 +3,7 @@
  * docs/limits.md and the policies are made of this list, which grows shorter with each feature.
  */
 export interface NotYet {
-  readonly kind: "Guest" | "Migration";
+  readonly kind: "Guest";
   /** In the object; `[]` after a list stands for any of its entries. */
   readonly field: string;
   /** The only value that has no effect. Without it and `but`: any that is set. */
@@ -17,12 +17,6 @@ export interface NotYet {
 export const NOT_YET: readonly NotYet[] = [
   { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
   { kind: "Guest", field: "spec.container", instead: "the guest does not start; use machine or service" },
-  {
-    kind: "Migration",
-    field: "spec.mode",
-    value: "Live",
-    instead: "the Migration fails, or stops the guest for the move with onLiveUnavailable: Relocate",
-  },
 ];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */

@@ -2596,6 +2596,10 @@ export interface GuestStatus {
    */
   source?: GuestSourceStatus;
   /**
+   * The run number that the last live migration set aside for its target, which begins that run without the API server.
+   */
+  reservedRun?: number;
+  /**
    * What holds it at the moment and blocks start, stop and move, for example Snapshot, Backup, Migrate.
    */
   lock?: string;
@@ -4996,8 +5000,8 @@ export interface MigrationStatus {
    */
   progress?: TransferProgress;
   /**
-   * One condition, Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and
-   * message say why, and what to do.
+   * Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and message say
+   * why, and what to do. Live, only as False: why a running machine is stopped for the move.
    */
   conditions?: Condition[];
 }

@@ -153,7 +153,7 @@ export const WRITERS: readonly Writer[] = [
     owns: status("nodeName", "vmid"),
     sets: [annotation(PROVISIONED_ANNOTATION), ...status("adoptedFrom"), ...conditions("Ready", "VmidUnique")],
   },
-  { kind: "Guest", ...CRM, owns: status("migrationUid"), sets: status("nodeName", "lock") },
+  { kind: "Guest", ...CRM, owns: status("migrationUid"), sets: status("nodeName", "lock", "lastNodeName", "run") },
   {
     kind: "Guest",
     manager: MANAGERS.haLifecycle,

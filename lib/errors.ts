@@ -143,6 +143,7 @@ const REASONS = {
     "LeaseLost",
     "LockFailed",
     "LogNotFound",
+    "MigrationStateBroken",
     "NodeNotReady",
     "NoBootId",
     "NoCgroup2",

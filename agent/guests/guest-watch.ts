@@ -15,7 +15,7 @@ import {
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, identityOf, isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { classify } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
@@ -41,6 +41,8 @@ export interface GuestWatchOptions {
   readonly onChange: () => void;
   /** The highest run that a disk of the guest records on this host [0]. */
   readonly runOnDisks?: (guest: Guest) => number;
+  /** A live migration has set the guest's next run aside, so none is counted here. While it is unsettled, the process here says nothing. */
+  readonly migrations?: () => { has(guest: string): boolean; isUnsettled(guest: string): boolean } | undefined;
   /** A guest has a fault that it did not have before. */
   readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
@@ -144,7 +146,9 @@ export class GuestWatch {
         ...(await this.#status(guest, this.#states.get(name), wall)),
         lastNodeName: node,
         startTime: wall,
-        ...(volumesOf(guest).length > 0 && { run: { number: this.#nextRun(guest), startTime: wall } }),
+        ...((volumesOf(guest).length > 0 || guest.status?.reservedRun !== undefined) && {
+          run: { number: this.#nextRun(guest), startTime: wall },
+        }),
         ...volumesAtStart(await memory.complete(guest, false)),
       };
       await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
@@ -174,14 +178,19 @@ export class GuestWatch {
   }
 
   #nextRun(guest: Guest): number {
-    return Math.max(guest.status?.run?.number ?? 0, this.#options.runOnDisks?.(guest) ?? 0) + 1;
+    const { name } = guest.metadata;
+    if (this.#options.migrations?.()?.has(name))
+      throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
+    const { run, reservedRun = 0 } = guest.status ?? {};
+    return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks?.(guest) ?? 0) + 1;
   }
 
   /** A guest gets a new run if nobody has counted its last start: by hand, by an earlier release, or in a status that was lost. */
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
-    if (volumes.length === 0 || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
+    const isCounted = volumes.length > 0 && !this.#options.migrations?.()?.has(guest.metadata.name);
+    if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
     const isUncounted = running && hasBegun && !this.#intended.has(guest.metadata.name);
@@ -261,6 +270,7 @@ export class GuestWatch {
         this.#options.health?.startEnded(guest.metadata.name);
         continue;
       }
+      if (this.#options.migrations?.()?.isUnsettled(guest.metadata.name)) continue;
       const seen = this.#states.get(guest.metadata.name);
       const status = await this.#status(guest, seen, rfc3339(clock.wallMs()));
       const text = JSON.stringify(status);

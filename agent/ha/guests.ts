@@ -92,7 +92,7 @@ export function guestsHere(
       owner: objects.get(name)?.status?.nodeName ?? "",
       running: running(name),
       ...lastRun(name),
-      canMoveLive: false,
+      canMoveLive: objects.get(name)?.spec.machine !== undefined,
       ...(lock === undefined ? {} : { lock }),
     };
   }

@@ -6,6 +6,7 @@ import {
   type IsolationPolicy,
   MEMBERSHIP_ANNOTATION,
   MODE_ANNOTATION,
+  MOVES_ANNOTATION,
   type RunningGuests,
   reportLater,
   reportWithoutAge,
@@ -17,6 +18,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import type { BootFile } from "./boot-file.ts";
 import type { Beat, NodeLease } from "./node-lease.ts";
+import { ShutdownEnd, type StartBarring } from "./shutdown-end.ts";
 import {
   initialLrmState,
   type LrmEffect,
@@ -38,6 +40,9 @@ export interface LrmSurroundings {
   readonly membership: string;
   /** The guests of this cluster that have, or may have, a process on this host. No such guest is ever missing here. */
   readonly processes: RunningGuests;
+  /** The report of live migrations for the Lease. Absent: this host takes part in none. */
+  readonly moves?: string;
+  readonly receives?: boolean;
   /** The controllers know that the store went back, and compare the records with what runs. Nothing is begun meanwhile. */
   readonly storeWentBack: boolean;
   /** The caches hear from the API server. */
@@ -64,8 +69,7 @@ export interface LrmOptions {
   readonly lease: NodeLease;
   readonly work: WorkTable;
   readonly bootOrder: Pick<BootFile, "read" | "keep">;
-  /** Keeps others than the agent from starting these guests, also after a reboot. */
-  readonly startBar?: { set(guests: readonly string[]): Promise<void>; lift(): Promise<void> };
+  readonly startBar?: StartBarring;
   readonly look: () => Promise<LrmSurroundings>;
   /** Reads all objects of guests with quorum, so that `look` is up to date. */
   readonly relist: () => Promise<void>;
@@ -110,8 +114,6 @@ const ROUND_MS = 1_000;
 const ISOLATED_ROUND_MS = 500;
 /** Used as the abort reason. Otherwise an error with a stack would be made each time. */
 const WOKEN = "woken";
-/** The last effects of a shutdown are tried for this long. Then the host goes down without them. */
-const OWED_MS = 15_000;
 /** Steps within one round: acquire, arm and start follow each other at once. */
 const STEPS_A_ROUND = 8;
 
@@ -133,19 +135,18 @@ export class Lrm {
   #silentSince: readonly number[] = [];
   readonly #unreported = new Map<string, CommandResult>();
   #mode: ReportedMode = "Idle";
-  #exitedAt: number | undefined;
   /** The epoch of the Lease for which the guests have been read with quorum, and the read that is under way. */
   #listedEpoch: number | undefined;
   #listing: Promise<void> | undefined;
   /** This host had no quorum in the last round, and lives by its Lease. */
   #isIsolated = false;
-  /** Last effects that have failed so far. The step asks for them only once, when no guest is left. */
-  readonly #owed = new Set<"disarmWatchdog" | "releaseLease" | "vacate">();
-  #barred: readonly string[] | undefined;
+  readonly #end: ShutdownEnd;
 
   constructor(options: LrmOptions) {
     this.#options = options;
     this.#state = initialLrmState(options.knownResults);
+    const { clock, startBar } = options;
+    this.#end = new ShutdownEnd({ clock, startBar, attempt: (...tried) => this.#attempt(...tried) });
   }
 
   get state(): LrmState {
@@ -154,8 +155,7 @@ export class Lrm {
 
   /** The ordered stop is complete. No guest under HA needs this agent any more. */
   get exited(): boolean {
-    if (this.#exitedAt === undefined) return false;
-    return this.#owed.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > OWED_MS;
+    return this.#end.isOver;
   }
 
   /**
@@ -234,6 +234,7 @@ export class Lrm {
         ...(around.bound === undefined ? {} : { bound: around.bound }),
         strays: around.strays,
         ...(around.undecided === undefined ? {} : { undecided: around.undecided }),
+        ...(around.receives && { receives: true }),
         work: this.#options.work.view,
         disarmed: around.disarmed,
         maintenance: around.maintenance,
@@ -252,10 +253,10 @@ export class Lrm {
         const { class: of, kind, subject, data } = event;
         this.#options.log.info({ class: of, kind, subject, ...data }, event.message);
       }
-      if (this.#exitedAt === undefined && (!lease.mayBeVacated || around.hasLeft === true)) await this.#liftBar();
+      if (!this.#end.hasBegun && (!lease.mayBeVacated || around.hasLeft === true)) await this.#end.liftBar();
       let again = false;
       for (const effect of result.effects) again = (await this.#apply(effect, around, signal)) || again;
-      if (this.#exitedAt !== undefined) await this.#payOwed(around, signal);
+      if (this.#end.hasBegun) await this.#payOwed(around, signal);
       await this.#beatIfDue(signal);
       await this.#reportResults();
       await this.#attempt("keep the order of starts", async () => {
@@ -361,7 +362,7 @@ export class Lrm {
           lease.acquire({ ...this.#beat(around), guestsMayRun: mayRun(around) }, signal),
         );
       case "releaseLease":
-        if (effect.cause === "shutdown") this.#owed.add(effect.type);
+        if (effect.cause === "shutdown") this.#end.owe(effect.type);
         // Nothing keeps this host alive without its Lease. If the watchdog can't be closed now, both are tried again.
         if (effect.cause === "isolation" && !(await this.#disarm())) return false;
         return this.#release(around, signal);
@@ -373,7 +374,7 @@ export class Lrm {
           return true;
         });
       case "disarmWatchdog":
-        if (effect.cause === "shutdown") this.#owed.add(effect.type);
+        if (effect.cause === "shutdown") this.#end.owe(effect.type);
         return this.#disarm();
       case "expireWatchdog":
         await this.#expire(effect.why);
@@ -413,42 +414,25 @@ export class Lrm {
         this.#options.onMode(effect.mode, this.#state.epoch);
         return false;
       case "exit":
-        this.#exitedAt ??= this.#options.clock.elapsedMs();
-        if (around.shutdown?.kind !== "agent-restart" && around.processes.size === 0) this.#owed.add("vacate");
+        this.#end.begin();
+        if (around.shutdown?.kind !== "agent-restart" && around.processes.size === 0) this.#end.owe("vacate");
         return false;
     }
   }
 
-  async #payOwed(around: Looked, signal: AbortSignal): Promise<void> {
-    if (this.#owed.has("disarmWatchdog")) await this.#disarm();
-    if (this.#owed.has("releaseLease")) await this.#release(around, signal);
-    if (this.#owed.has("vacate")) await this.#vacate(around, signal);
-  }
-
-  async #liftBar(): Promise<void> {
-    await this.#attempt("let the units of guests start again", async () => {
-      await this.#options.startBar?.lift();
-      return false;
-    });
-  }
-
-  /** Lets the CRM recover the guests if this host returns without an agent. */
-  async #vacate(around: Looked, signal: AbortSignal): Promise<void> {
-    const { lease, startBar } = this.#options;
-    await this.#attempt("say that this host is vacated", async () => {
-      const underHa = Object.keys(around.guests).filter((name) => !around.guests[name]?.withoutHa);
-      await startBar?.set(underHa);
-      this.#barred = underHa;
-      await lease.beat({ ...this.#beat(around), onlyIfFree: true }, signal);
-      this.#owed.delete("vacate");
-      return false;
+  #payOwed(around: Looked, signal: AbortSignal): Promise<void> {
+    return this.#end.pay({
+      disarm: () => this.#disarm(),
+      release: () => this.#release(around, signal),
+      beat: () => this.#options.lease.beat({ ...this.#beat(around), onlyIfFree: true }, signal),
+      guestsUnderHa: Object.keys(around.guests).filter((name) => !around.guests[name]?.withoutHa),
     });
   }
 
   async #disarm(): Promise<boolean> {
     return this.#attempt("disarm the watchdog", async () => {
       await this.#options.keeper.disarm();
-      this.#owed.delete("disarmWatchdog");
+      this.#end.paid("disarmWatchdog");
       return true;
     });
   }
@@ -456,7 +440,7 @@ export class Lrm {
   async #release(around: Looked, signal: AbortSignal): Promise<boolean> {
     return this.#attempt("release the node's Lease", async () => {
       await this.#options.lease.release(this.#beat(around), signal);
-      this.#owed.delete("releaseLease");
+      this.#end.paid("releaseLease");
       return true;
     });
   }
@@ -503,11 +487,12 @@ export class Lrm {
 
   #beat(around: Looked): Beat {
     return {
-      vacated: this.#barred,
+      vacated: this.#end.barred,
       annotations: () => ({
         [MEMBERSHIP_ANNOTATION]: reportLater(around.membership, this.#options.clock.elapsedMs() - around.lookedAt),
         [MODE_ANNOTATION]: this.#mode,
         [GUESTS_ANNOTATION]: formatRunningGuests(around.processes),
+        ...(around.moves !== undefined && { [MOVES_ANNOTATION]: around.moves }),
       }),
     };
   }
@@ -520,7 +505,7 @@ export class Lrm {
     if (membership !== this.#membership) this.#membershipSince = now;
     this.#silentSince = silencesIn(around.membership).map((silentMs) => now - silentMs);
     this.#membership = membership;
-    const report = `${membership}\n${this.#mode}\n${formatRunningGuests(around.processes)}`;
+    const report = `${membership}\n${this.#mode}\n${formatRunningGuests(around.processes)}\n${around.moves}`;
     const { renewIntervalMs, lease, keeper } = this.#options;
     // Without quorum, the host lives by these renewals alone.
     const usual = around.quorate ? renewIntervalMs : renewIntervalMs / 2;

@@ -12,6 +12,7 @@ import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import { StartBar, StartRefused } from "../guests/index.ts";
+import type { LiveMoves } from "../migration/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
@@ -25,7 +26,7 @@ import { StartGate } from "./start-gate.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
 import { StoreReturn } from "./store-return.ts";
 import { StrayCare } from "./stray-care.ts";
-import { WorkTable } from "./work.ts";
+import { type GuestOperations, WorkTable } from "./work.ts";
 
 export interface NodeLrmOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
@@ -35,6 +36,7 @@ export interface NodeLrmOptions
   readonly keeper: KeeperCare;
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
+  readonly moves?: LiveMoves | undefined;
   readonly look: () => LrmSurroundings;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
@@ -54,8 +56,8 @@ export class NodeLrm {
 
   /** Call this when the caches are filled: earlier results are read from them. */
   constructor(options: NodeLrmOptions) {
-    const { client, clock, node, namespace, log, bootId, caches, keeper, owner, guests, look, onMode } = options;
-    this.#work = new WorkTable(owner, clock, log, () => {
+    const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, look, onMode } = options;
+    this.#work = new WorkTable(operationsOf(options), clock, log, () => {
       const poke = () => this.poke();
       void guests.look().then(poke, poke);
     });
@@ -93,7 +95,11 @@ export class NodeLrm {
       },
       mayGoOn: (since) => back.mayGoOn(since),
       isReplaced: () => others.goesOnWithoutThisHost(),
-      endStrays: (found, expire) => strays.look(found, expire),
+      endStrays: (found, expire) =>
+        strays.look(
+          found.filter((name) => !moves?.has(name)),
+          expire,
+        ),
       keeper,
       report: (guest, result) => writeResult(options, guest, result),
       onMode,
@@ -131,6 +137,11 @@ export class NodeLrm {
     };
   }
 
+  /** See `Lrm.sayNow`. */
+  sayNow(signal: AbortSignal): Promise<void> {
+    return this.#lrm.sayNow(signal);
+  }
+
   /** Something changed: look at once. */
   poke(): void {
     this.#lrm.poke();
@@ -157,6 +168,24 @@ export class NodeLrm {
     this.#work.stop();
     this.#strays.stop();
   }
+}
+
+/** Nothing is started or moved while a live migration of the guest is not settled on this host. */
+function operationsOf({ owner, moves, guests, caches }: NodeLrmOptions): GuestOperations {
+  return {
+    start: async (guest, ...how) => {
+      moves?.requireStartable(guest);
+      await owner.start(guest, ...how);
+    },
+    stop: (...asked) => owner.stop(...asked),
+    handOver: (...asked) => owner.handOver(...asked),
+    move: async (guest, target, mode, signal) => {
+      const { command } = caches.record(guest) ?? {};
+      await moves?.settled(guest, signal);
+      const isLive = mode === "live" && moves && command && guests.running(guest) !== false;
+      return isLive ? moves.send(guest, target, command, signal) : owner.move(guest, target, mode, signal);
+    },
+  };
 }
 
 function parametersOf(cluster: Cluster | undefined): LrmParameters {
@@ -222,6 +251,8 @@ async function writeResult(
   const completed = { ...result, completionTime: rfc3339(clock.wallMs()) };
   const resource = caches.resource(guest);
   if (resource !== undefined) {
+    // The CRM has followed a live migration without this answer.
+    if (resource.status?.nodeName !== node) return;
     const written = { metadata: identityOf(resource), status: { result: completed } };
     await execute(client, applyStatus(HA_RESOURCES, written, agentManager(node)));
     return;

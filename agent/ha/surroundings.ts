@@ -4,6 +4,7 @@ import {
   DISARM_AGREED,
   DISARMED,
   findCondition,
+  formatMoves,
   type IsolationPolicy,
   STORE_WENT_BACK,
   wantsMaintenance,
@@ -12,6 +13,7 @@ import type { NodeCaches } from "../caches.ts";
 import type { CorosyncSight, Quorum } from "../corosync/index.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import type { Membership } from "../membership/index.ts";
+import type { LiveMoves } from "../migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
 import { boundHere, commanded, guestsHere } from "./guests.ts";
@@ -23,23 +25,37 @@ export interface SurroundingsParts {
   readonly corosync: CorosyncSight;
   readonly keeper: KeeperCare;
   readonly guests: GuestWatch;
+  readonly moves?: LiveMoves | undefined;
   readonly shutdown: ShutdownWatch;
   readonly membership: Pick<Membership, "hasLeft">;
 }
 
 /** Collects the input of the LRM step from the other parts of the agent. Does no I/O. */
 export function surroundings(parts: SurroundingsParts): LrmSurroundings {
-  const { node, caches, corosync, keeper, guests, shutdown, membership } = parts;
+  const { node, caches, corosync, keeper, guests, moves, shutdown, membership } = parts;
   const cluster = caches.cluster();
   const self = caches.self();
   const { status: watchdog } = keeper;
   const armed = findCondition(cluster, ARMED);
-  const running = (name: string) => guests.running(name);
+  const running = (name: string) =>
+    guests.running(name) && (moves?.isUnsettled(name) ? "unknown" : guests.running(name));
   const isUnderHa = (name: string) => caches.resource(name) !== undefined;
+  const incoming = moves?.incoming() ?? [];
+  const here = guestsHere(
+    node,
+    commanded(caches.guests(), caches.resources()),
+    new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
+    running,
+    guests.here(),
+    (name) => guests.lastRun(name),
+  );
   return {
     quorate: corosync.quorate(),
     membership: corosync.membership(self?.status?.nodeId ?? 0),
-    processes: guests.listed(),
+    // Named before it has a process, so that a start elsewhere waits for the end of the migration.
+    processes: new Map([...incoming.map((name) => [name, ""] as const), ...guests.listed()]),
+    ...(moves && { moves: formatMoves(moves.reports((name) => watchdog?.armed === true && isUnderHa(name))) }),
+    receives: incoming.some(isUnderHa),
     storeWentBack: findCondition(cluster, STORE_WENT_BACK)?.status === "True",
     storeReadable: caches.readable,
     watchdog: {
@@ -47,14 +63,8 @@ export function surroundings(parts: SurroundingsParts): LrmSurroundings {
       expiring: watchdog?.expiring === true,
       ...(keeper.armingProblem === undefined ? {} : { problem: keeper.armingProblem }),
     },
-    ...guestsHere(
-      node,
-      commanded(caches.guests(), caches.resources()),
-      new Map(caches.guests().map((guest) => [guest.metadata.name, guest])),
-      running,
-      guests.here(),
-      (name) => guests.lastRun(name),
-    ),
+    ...here,
+    undecided: here.strays.filter((name) => here.undecided.includes(name) || moves?.has(name)),
     ...(caches.continues() ? { bound: boundHere(node, caches.guests(), isUnderHa, running) } : {}),
     disarmed:
       cluster?.spec.ha.disarm !== undefined &&

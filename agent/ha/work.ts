@@ -55,7 +55,7 @@ export class WorkTable {
   ): void {
     const current = this.#entries.get(guest);
     if (current !== undefined && current.outcome === undefined) return;
-    this.#entries.set(guest, { uid, action: task.action });
+    this.#entries.set(guest, { uid, ...shown(task) });
     this.#log.info({ guest, uid, ...task }, `${task.action} begins`);
     void this.#run(guest, uid, task);
   }
@@ -79,7 +79,7 @@ export class WorkTable {
       this.#moves.delete(guest);
       this.#entries.set(guest, {
         uid,
-        action: task.action,
+        ...shown(task),
         outcome,
         ...(message === undefined ? {} : { message }),
         ...more,
@@ -121,6 +121,10 @@ export class WorkTable {
     const how = task.timeoutSeconds === undefined ? {} : { timeoutSeconds: task.timeoutSeconds };
     return this.#operations.stop(guest, how, signal);
   }
+}
+
+function shown(task: Parameters<WorkTable["begin"]>[2]): Pick<LrmWork, "action" | "mode" | "target"> {
+  return task.action === "move" ? task : { action: task.action };
 }
 
 /** An apply changes a Guest several times, and an image takes its time. An image that failed has that failure as the cause. */

@@ -98,7 +98,7 @@ export interface Mechanics {
   /** Source, after the mark: ends the process. The disks keep all that the source's run wrote, until a newer copy replaces them. */
   leave(move: Move): Promise<void>;
 
-  /** Target: starts a process that waits for the memory and does not run. The inventory has the disks as Incomplete before they are written. */
+  /** Target: starts a process that waits for the memory and does not run. Until `resume` or `salvage`, a copy still counts as its snapshot. */
   receive(move: Move, guest: Guest, setup: unknown): Promise<void>;
   /** Target, within the pause: returns when the memory has arrived and the disks are durable. Nothing writes to them any more. */
   complete(move: Move): Promise<void>;

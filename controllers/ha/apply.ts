@@ -73,7 +73,7 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       if (write === undefined) return false;
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
       // A binding lets another node start the guest. A controller that no longer leads must not write it.
-      if (effect.type === "setNodeOwner") requireMayAct(context);
+      if (effect.type === "setNodeOwner" || effect.type === "recordArrival") requireMayAct(context);
       await execute(client, write, { signal });
       return false;
     }

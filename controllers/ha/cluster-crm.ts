@@ -14,6 +14,7 @@ import type { ProvenFence } from "./effect-writes.ts";
 import { failoverNotes } from "./failover-notes.ts";
 import { FenceOrders, fenceRequests } from "./fence-orders.ts";
 import { tellEvent } from "./happenings.ts";
+import { countLiveMoves, forgetLiveMoves } from "./live-metrics.ts";
 import { CrmMetrics } from "./metrics.ts";
 import { Migrations } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
@@ -147,6 +148,7 @@ export class ClusterCrm {
     this.#migrations = new Migrations();
     this.#fenceOrders = new FenceOrders(this.#options.randomBytes);
     this.#metrics.forget();
+    forgetLiveMoves(this.#options.namespace);
   }
 
   /**
@@ -212,6 +214,7 @@ export class ClusterCrm {
     this.#keep(before, result);
     this.#metrics.step(result, view, now, (node) => this.#watch.observer.lastMemberAt(node));
     this.#metrics.show(objects.resources, objects.guests);
+    countLiveMoves(this.#options.namespace, objects.leases);
     for (const event of [...result.events, ...fences.events]) tellEvent(event, objects, this.#options);
 
     const moment = { elapsedMs: now, wallMs };

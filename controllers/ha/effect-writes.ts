@@ -56,6 +56,8 @@ export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: 
     }
     case "setNodeOwner":
       return bindingWrite(effect, objects);
+    case "recordArrival":
+      return arrivalWrite(effect, objects);
     case "setDisarm":
       return clusterStatusWrite(objects.cluster, known.word(effect.disarm), wall);
     case "setStoreWentBack":
@@ -85,6 +87,17 @@ function bindingWrite(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );
   return bind(guest, { nodeName: node, ...(starts && migration && { migrationUid: uidOf(migration) }) }, MANAGERS.ha);
+}
+
+/** One write, so that no moment shows the guest on the target with its newest data on the source. */
+function arrivalWrite(
+  { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,
+  { guests }: ClusterObjects,
+): Write | undefined {
+  const guest = guests.find(({ metadata }) => metadata.name === name);
+  const { startTime } = guest?.status ?? {};
+  const run = { number, ...(startTime !== undefined && { startTime }) };
+  return guest && bind(guest, { nodeName: node, lastNodeName: node, run }, MANAGERS.ha);
 }
 
 /** The time is always that of the fence, even if the node's state is written again much later. */

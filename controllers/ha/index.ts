@@ -6,6 +6,7 @@ import {
   isAdopted,
   MEMBERSHIP_ANNOTATION,
   MODE_ANNOTATION,
+  MOVES_ANNOTATION,
   reportWithoutAge,
   STORE_WENT_BACK_ANNOTATION,
   theCluster,
@@ -278,7 +279,7 @@ function saidBy(lease: Lease | undefined): string {
   if (lease === undefined) return "";
   const annotations = lease.metadata.annotations ?? {};
   const report = reportWithoutAge(annotations[MEMBERSHIP_ANNOTATION] ?? "");
-  const words = [MODE_ANNOTATION, GUESTS_ANNOTATION, STORE_WENT_BACK_ANNOTATION];
+  const words = [MODE_ANNOTATION, GUESTS_ANNOTATION, MOVES_ANNOTATION, STORE_WENT_BACK_ANNOTATION];
   return JSON.stringify([leaseHolder(lease), leaseEpoch(lease), report, ...words.map((word) => annotations[word])]);
 }
 

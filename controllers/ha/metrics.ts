@@ -98,9 +98,11 @@ export class CrmMetrics {
     const ended = mode[from as keyof typeof mode];
     if (began !== undefined) moves.inc({ namespace: this.#namespace, mode: began, outcome: "Begun" });
     if (ended === undefined) return;
-    const failed = all.some(
-      (event) => event.kind === "guest.failed" && event.subject === guest && event.data.what === "move",
-    );
+    const isGivenUp = (event: HaEvent) =>
+      event.kind === "guest.move.not-live" ||
+      event.kind === "command.cancelled" ||
+      (event.kind === "guest.failed" && event.data.what === "move");
+    const failed = all.some((event) => event.subject === guest && isGivenUp(event));
     const outcome = failed || to === "Fence" || to === "Error" ? "Failed" : "Arrived";
     moves.inc({ namespace: this.#namespace, mode: ended, outcome });
   }

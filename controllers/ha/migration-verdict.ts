@@ -7,8 +7,9 @@ import {
   whyNotStartable,
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
+import { insistsOnLive } from "./live-moves.ts";
 import type { ClusterObjects } from "./objects.ts";
-import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
+import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest, refusalOfLive } from "./step/index.ts";
 
 export interface MigrationVerdict {
   readonly state: NonNullable<MigrationStatus["state"]>;
@@ -58,12 +59,7 @@ export const failed = (reason: string, message: string): MigrationVerdict => ({ 
 /** What is wrong with the Migration itself, whatever its guest does. */
 export function objection({ spec }: Migration, objects: ClusterObjects): MigrationVerdict | undefined {
   const { guests, nodes } = objects;
-  const { guestName: guest, targetNodeName: target, mode, onLiveUnavailable } = spec;
-  if (mode === "Live" && onLiveUnavailable !== "Relocate")
-    return failed(
-      "LiveUnavailable",
-      `this version moves no guest while it runs, and "${guest}" was left alone. If it may be stopped for the move, migrate again with mode: Relocate, or with onLiveUnavailable: Relocate`,
-    );
+  const { guestName: guest, targetNodeName: target } = spec;
   const moved = guests.find(({ metadata }) => metadata.name === guest);
   if (moved === undefined)
     return failed("GuestNotFound", `there is no Guest "${guest}" in this namespace; kubectl get guests shows all`);
@@ -127,7 +123,10 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   if (node === target)
     return record.withoutHa ? arrivedWithoutHa(migration, record, objects) : atTarget(migration, record);
   const result = resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status?.result;
-  const why = result?.outcome === "Failed" && result.message !== undefined ? ` (${result.message})` : "";
+  const failure = result?.outcome === "Failed" ? result.message : undefined;
+  const notLive = refusalOfLive(result);
+  if (notLive !== undefined && insistsOnLive(migration)) return failed("LiveUnavailable", `${notLive}. ${OR_RELOCATE}`);
+  const why = failure === undefined ? "" : ` (${failure})`;
   const now =
     state === "Fence" || state === "Recovery"
       ? `${node} was lost during the move, and HA recovers it`
@@ -179,6 +178,9 @@ export function arrivedWithoutHa(
   return failed("StartFailed", `"${guest}" belongs to ${target} now, and did not start: ${commandResult.message}`);
 }
 
+const OR_RELOCATE =
+  "It was left alone. If it may be stopped for the move, migrate again with mode: Relocate, or with onLiveUnavailable: Relocate";
+
 /** Why the target was refused, in words. */
 export function refusal(
   { spec: { guestName: guest, targetNodeName: target } }: Migration,
@@ -193,6 +195,8 @@ export function refusal(
       return `"${guest}" must stay apart from "${because}", which is on "${target}" or on its way there: move that first, or disable the HARule; kubectl quorate why ${guest} names it`;
     case "target-storage":
       return `"${target}" does not have the storage "${because}", or it has failed there; see kubectl describe clusternode ${target}, then migrate again`;
+    case "not-live":
+      return `"${guest}" cannot move live to ${target}: ${because}. ${OR_RELOCATE}`;
     case "data-elsewhere":
       return `neither "${target}" nor the node of "${guest}" has its newest data, so the move would lose some; ${because === undefined ? "bring their node back, or accept the loss with force" : `migrate it to ${because} first, which has them`}`;
     default:

@@ -1,12 +1,21 @@
 /** Migrations: moves that people ask for. Each guest has one at a time. */
-import { byAge, GUESTS, MANAGERS, MIGRATIONS, type Migration, type MigrationStatus } from "../../crds/index.ts";
+import {
+  byAge,
+  type Condition,
+  GUESTS,
+  MANAGERS,
+  MIGRATIONS,
+  type Migration,
+  type MigrationStatus,
+} from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-move.ts";
+import { figuresOf, reportsIn } from "./live-moves.ts";
 import { failed, hasBegun, isPossible, type MigrationVerdict, uidOf, verdictOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
-import type { CrmState, CrmView, GuestRequest, RefusedRequest } from "./step/index.ts";
+import { type CrmState, type CrmView, type GuestRequest, type RefusedRequest, refusalOfLive } from "./step/index.ts";
 
 export function isEnded({ status }: Pick<Migration, "status">): boolean {
   return status?.state === "Succeeded" || status?.state === "Failed";
@@ -81,13 +90,13 @@ export class Migrations {
           forced.get(migration)?.recovers && (record?.state === "Recovery" || record?.withoutHa)
             ? barred(migration)
             : (forced.get(migration) ?? verdictOf(migration, queue[0] ?? migration, { objects, state, refused }));
-        const status = statusOf(migration, verdict, node, rfc3339(facts.wallMs));
+        const status = withMode(statusOf(migration, verdict, node, rfc3339(facts.wallMs)), migration, facts);
         found.set(uidOf(migration), status);
         if (isEnded({ status })) this.#ended.set(uidOf(migration), status);
       }
     return open.flatMap((migration) => {
       const status = found.get(uidOf(migration)) ?? this.#ended.get(uidOf(migration));
-      if (status === undefined || !ownStatusDiffers(migration.status, status, OWNED, ["Succeeded"])) return [];
+      if (status === undefined || !ownStatusDiffers(migration.status, status, OWNED, ["Succeeded", "Live"])) return [];
       return [applyStatus(MIGRATIONS, { metadata: identityOf(migration), status }, MANAGERS.ha)];
     });
   }
@@ -109,7 +118,41 @@ const OWNED = [
   "startTime",
   "completionTime",
   "ageOfDataSeconds",
+  "phase",
+  "progress",
+  "downtimeMilliseconds",
 ] as const;
+
+/** Adds how the guest moves, and the figures of a live migration. */
+function withMode(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus {
+  const { state, objects } = facts;
+  const { guestName } = migration.spec;
+  const record = named(state.guests, guestName);
+  const isMoving = record?.command.request === uidOf(migration);
+  if (!(isMoving ? record.state === "Migrate" : migration.status?.mode === "Live"))
+    return { ...status, conditions: [...(status.conditions ?? []), ...notLive(migration, isMoving, facts)] };
+  const report = reportsIn(objects.leases).find(
+    ({ guest, node, source, uid, run }) =>
+      guest === guestName && node === source && (isMoving ? uid === record.command.uid : run === record?.arrivedRun),
+  );
+  const hasArrived = record?.node === migration.spec.targetNodeName;
+  const isOwn = report?.source === status.sourceNodeName && (isMoving || hasArrived);
+  const { phase = "Preparing", ...figures } = figuresOf(isOwn ? report : undefined, migration.status);
+  const shown = status.state === "Running" && { phase: hasArrived ? "HandedOver" : phase };
+  return { ...status, mode: "Live", ...figures, ...shown };
+}
+
+/** The condition that says why a running machine is stopped for its move. It is found when the restart begins, and then kept. */
+function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { view, wallMs }: ForceFacts): Condition[] {
+  if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
+  const { canMoveLive, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};
+  if (spec.mode === "Relocate" || !canMoveLive || !running) return [];
+  const old = [owner, spec.targetNodeName].find((node) => named(view.nodes, node)?.withoutLiveMoves);
+  const message = old === undefined ? refusalOfLive(result) : `the agent of ${old} is too old for live migration`;
+  if (message === undefined) return [];
+  const finding = { type: "Live", status: "False", reason: "LiveUnavailable", message } as const;
+  return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));
+}
 
 /** The step had only the target to choose from, and has not taken it. */
 function barred({ spec: { guestName, targetNodeName } }: Migration): MigrationVerdict {

@@ -23,6 +23,7 @@ import { leaseHolder } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { complaints } from "./complaints.ts";
 import { type DataPlaces, dataOf } from "./data-loss.ts";
+import { insistsOnLive, LiveMoves } from "./live-moves.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
 import { isQueued } from "./queued.ts";
 import { guestsIn } from "./running.ts";
@@ -88,6 +89,12 @@ const MODES: ReadonlySet<string> = new Set<AgentMode>([
 /** The objects of a cluster as the pure step wants them. */
 export function crmView(input: ViewInput): CrmView {
   const { objects } = input;
+  const moves = new LiveMoves(objects);
+  const liveOnly = objects.migrations.filter(insistsOnLive).map(({ metadata }) => metadata.uid ?? metadata.name);
+  const nodes = objects.nodes.map(({ metadata: { name } }) => [
+    name,
+    { ...nodeView(name, input), ...moves.ofNode(name) },
+  ]);
   return {
     incarnation: input.incarnation,
     quorate: input.quorate,
@@ -95,13 +102,14 @@ export function crmView(input: ViewInput): CrmView {
     ...(input.storeWentBack === undefined ? {} : { storeWentBack: input.storeWentBack }),
     ...(input.strangers === undefined ? {} : { strangers: input.strangers }),
     ...(input.overriddenAt === undefined ? {} : { overriddenAt: input.overriddenAt }),
-    nodes: Object.fromEntries(objects.nodes.map((node) => [node.metadata.name, nodeView(node.metadata.name, input)])),
-    guests: guestViews(input, runningOn(input)),
+    nodes: Object.fromEntries(nodes),
+    guests: guestViews(input, runningOn(input, moves), moves),
     withoutGuest: withoutGuest(objects),
     groups: groups(objects),
     rules: rules(objects),
     policy: policy(objects),
     requests: input.requests,
+    ...(liveOnly.length > 0 && { liveOnly: new Set(liveOnly) }),
   };
 }
 
@@ -159,6 +167,7 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
 function guestViews(
   { objects, spentResults, memberUntil, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
+  moves: LiveMoves,
 ): Record<string, GuestView> {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const measured = measuredLoads(objects);
@@ -184,6 +193,7 @@ function guestViews(
       ...stability(resource, guest, wallMs),
       ...readiness(guest),
       ...unfitNodes(guest, objects.nodes),
+      ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
     };
     views[name] = runsOn === undefined ? view : { ...view, runsOn };
@@ -230,12 +240,13 @@ function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
 }
 
 /** Guest -> nodes whose agents, renewing now, say that it has a process there. */
-function runningOn({ objects, sights }: ViewInput): Map<string, string[]> {
+function runningOn({ objects, sights }: ViewInput, moves: LiveMoves): Map<string, string[]> {
   const running = new Map<string, string[]>();
   for (const { metadata } of objects.nodes) {
     if (sights.get(metadata.name)?.spokeAt === undefined) continue;
     const lease = leaseOf(metadata.name, objects.leases);
-    for (const guest of guestsIn(lease) ?? []) running.set(guest, [...(running.get(guest) ?? []), metadata.name]);
+    for (const guest of guestsIn(lease) ?? [])
+      if (!moves.standsStill(guest, metadata.name)) running.set(guest, [...(running.get(guest) ?? []), metadata.name]);
   }
   return running;
 }
@@ -274,7 +285,7 @@ function guestView(resource: HAResource, guest: Guest, owner: string, spentUid: 
           },
         }),
     running: guest.status?.state === "Running" && guest.status.lastNodeName === owner,
-    canMoveLive: false,
+    canMoveLive: guest.spec.machine !== undefined,
     stopTimeoutSeconds: spec.stopTimeoutSeconds,
     ...(guest.status?.lock === undefined ? {} : { lock: lockOf(guest.status.lock) }),
     defined: { cpu: guest.spec.resources.cpu, memory: bytesOf(guest.spec.resources.memory) },

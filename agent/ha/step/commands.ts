@@ -50,13 +50,19 @@ function obeyAll(underHa: boolean, world: World): readonly Change[] {
   return [...changes, { state: { begun } }];
 }
 
-/** Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new command is carried out. */
-export function giveUpMoves({ view }: World): readonly Change[] {
+/**
+ * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new command is carried out. A live
+ * migration also ends when the host has to end its guests.
+ */
+export function giveUpMoves(world: World): readonly Change[] {
+  const { view, state } = world;
+  const mustEnd = state.isolation !== undefined || (world.policy.guestsEndWithHost && endsGuests(world));
   return Object.keys(view.work)
     .sort()
     .filter((id) => {
       const work = named(view.work, id);
-      return work?.action === "move" && work.outcome === undefined && named(view.guests, id)?.command.uid !== work.uid;
+      if (work?.action !== "move" || work.outcome !== undefined) return false;
+      return named(view.guests, id)?.command.uid !== work.uid || (mustEnd && work.mode === "live");
     })
     .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
 }

@@ -68,14 +68,16 @@ function endStop(work: Ended, world: World): Change {
 function endMove(work: Ended, world: World): Change {
   const { guest: id, mode = "restart", outcome } = work;
   const guest = named(world.view.guests, id);
-  // Nobody waits for the end of this move any more.
-  if (guest?.command.uid !== work.uid) return { events: [lrmEvent("move.given-up", id, {})] };
+  if (guest?.command.uid !== work.uid) {
+    // The CRM may hear of a handover before the work has ended. Otherwise nobody waits for the end of this move any more.
+    const isDone = mode === "live" && outcome === "Ok";
+    return {
+      events: [isDone ? lrmEvent("move.ok", id, { mode, target: work.target }) : lrmEvent("move.given-up", id, {})],
+    };
+  }
   const target = guest.target ?? guest.command.target;
   const event = lrmEvent(outcome === "Ok" ? "move.ok" : "move.fail", id, { mode, target, ...said(work) });
-  // A live move begins with a running guest. If it no longer runs, an earlier try may have moved it. So it must not be started here.
-  const isVanished = guest.state === "Migrate" && guest.canMoveLive && guest.running !== true;
-  const isUnknown = world.policy.vanishedMayRunElsewhere && outcome === "Failed" && isVanished;
-  return { events: [event], ...answerOf(isUnknown ? { ...work, outcome: "WrongNode" } : work, world) };
+  return { events: [event], ...answerOf(work, world) };
 }
 
 function answerOf({ guest, uid, outcome, message }: Ended, world: World): Change {

@@ -66,15 +66,12 @@ test("the watchdog is armed before the first guest starts", () => {
   assert.ok(!effects.includes("start"));
 });
 
-test("a live move that failed says who has the guest only when it still runs here", () => {
+test("a live migration that failed has left the guest here, whether it still runs or not", () => {
   const work = { web: { uid: "u1", action: "move", mode: "live", outcome: "Failed" } } as const;
-  const outcome = (running: boolean, state: "Migrate" | "Relocate"): unknown => {
-    const given = view({ guests: { web: guest({ state, target: "n2", running }) }, work });
-    return step(active, given).effects.find((effect) => effect.type === "report")?.outcome;
-  };
-  assert.equal(outcome(true, "Migrate"), "Failed", "it runs on here");
-  assert.equal(outcome(false, "Migrate"), "WrongNode", "an earlier try may have carried it over");
-  assert.equal(outcome(false, "Relocate"), "Failed", "a restart move starts nothing over there");
+  for (const running of [true, false]) {
+    const given = view({ guests: { web: guest({ state: "Migrate", target: "n2", running }) }, work });
+    assert.equal(step(active, given).effects.find((effect) => effect.type === "report")?.outcome, "Failed");
+  }
 });
 
 test("a move whose command no longer holds is given up; its end is no answer, and then the new command is carried out", () => {

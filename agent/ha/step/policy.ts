@@ -13,8 +13,6 @@ export interface LrmPolicy {
   readonly waitsForWatchdog: boolean;
   /** A start that is refused at present counts neither as an answer nor as a try. */
   readonly refusalIsNoAnswer: boolean;
-  /** A guest that vanished during a live move may run elsewhere. The agent's answer then prevents a start here. */
-  readonly vanishedMayRunElsewhere: boolean;
   /** The binding may reach the agent after the command: a start waits for it. */
   readonly waitsForBinding: boolean;
   /** Nothing is begun on a guest that is locked. */
@@ -29,7 +27,6 @@ export const QUORATE_LRM_POLICY: LrmPolicy = {
   closesWhenCrmKnows: true,
   waitsForWatchdog: true,
   refusalIsNoAnswer: true,
-  vanishedMayRunElsewhere: true,
   waitsForBinding: true,
   heedsLocks: true,
   guestsEndWithHost: true,

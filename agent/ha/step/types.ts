@@ -76,6 +76,7 @@ export interface LrmWork {
   readonly action: "start" | "stop" | "move";
   /** Of a move. */
   readonly mode?: "live" | "restart";
+  readonly target?: string;
   /** Absent: still running. */
   readonly outcome?: Outcome;
   readonly message?: string;
@@ -138,6 +139,8 @@ export interface LrmView {
   readonly strays: readonly string[];
   /** The strays that HA has given to no node yet. Nobody is told to stop them. Absent: none. */
   readonly undecided?: readonly string[];
+  /** A live migration may resume a guest under HA here. The watchdog must stay armed. */
+  readonly receives?: boolean;
   /** By guest. Ended work stays until the step returns `forgetWork`. */
   readonly work: Readonly<Record<string, LrmWork>>;
   /** The CRM has agreed to disarm. The agent releases Lease and watchdog. */

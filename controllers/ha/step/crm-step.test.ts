@@ -356,22 +356,24 @@ test("a guest whose HAResource is deleted is dropped, whether its Guest is there
   assert.deepEqual(kinds(step(failedOver(), view({ guests: {} }), 20_000).effects), ["dropGuest"]);
 });
 
-test("a guest on a live move belongs to the target when its source is fenced: it may have arrived", () => {
+test("after the source of a live migration is fenced, the guest waits for the target, and follows a handover", () => {
   const ask = { op: "move", guest: "web", target: "n3", mode: "live" } as const;
   const moving = step(started(), view({ requests: [ask] }), 1000).state;
   assert.equal(moving.guests.web?.state, "Migrate");
-  const cut = (lease: NodeView["lease"]): CrmView =>
+  const cut = (lease: NodeView["lease"], web = {}): CrmView =>
     view({
       sameRound: lease === "crm",
       nodes: { n1: node({ ...gone, fence: proven, lease }), n2: node(), n3: node() },
+      guests: { web: guest("n1", { incomingOn: ["n3"], ...web }) },
     });
-  const fenced = step(step(moving, cut("agent"), 60_000).state, cut("crm"), 60_000);
-  assert.deepEqual(
-    fenced.effects.filter((effect) => effect.type === "setNodeOwner"),
-    [{ type: "setNodeOwner", guest: "web", node: "n3", from: "n1" }],
-  );
-  const { web } = fenced.state.guests;
-  assert.deepEqual([web?.state, web?.node, web?.target, web?.guarded], ["Started", "n3", undefined, false]);
+  const fenced = step(step(moving, cut("agent"), 60_000).state, cut("crm"), 60_000).state;
+  assert.equal(fenced.guests.web?.state, "Recovery");
+  const handedOver = cut("crm", { arrival: { source: "n1", target: "n3", run: 2, armed: true } });
+  const { state, effects } = step(fenced, handedOver, 61_000);
+  const { web } = state.guests;
+  assert.deepEqual([web?.state, web?.node, web?.target, web?.guarded], ["Started", "n3", undefined, true]);
+  assert.deepEqual(kinds(effects).slice(0, 2), ["setResource", "recordArrival"]);
+  assert.deepEqual(step(state, handedOver, 90_000).state.guests, state.guests, "a view that lags changes nothing");
 });
 
 test("a guest that does not run is moved with a restart, also where its driver could move it live", () => {
@@ -380,12 +382,15 @@ test("a guest that does not run is moved with a restart, also where its driver c
   assert.equal(step(started(), view({ requests: [ask], guests: down }), 1000).state.guests.web?.state, "Relocate");
 });
 
-test("a guest whose live move was under way goes on with it when the fence is cancelled", () => {
+test("a live migration ends when its source is to be fenced, also if that is cancelled", () => {
   const ask = { op: "move", guest: "web", target: "n3", mode: "live" } as const;
   const moving = step(started(), view({ requests: [ask] }), 1000).state;
   const away = view({ nodes: { n1: node({ ...gone, fence: proven }), n2: node(), n3: node() } });
   const back = step(step(moving, away, 60_000).state, view(), 61_000).state.guests.web;
-  assert.deepEqual([back?.state, back?.node, back?.target, back?.command.action], ["Migrate", "n1", "n3", "Migrate"]);
+  assert.deepEqual(
+    [back?.state, back?.node, back?.target, back?.command.action],
+    ["Started", "n1", undefined, "Start"],
+  );
 });
 
 test("a guest is recovered outside its preferred nodes when it must be apart from what runs there", () => {

@@ -15,6 +15,7 @@ import { effectsOf } from "./effects.ts";
 import { haEvent } from "./events.ts";
 import { fenceNodes, releaseLeases } from "./fence.ts";
 import { decideGuest } from "./guests.ts";
+import { followArrivals } from "./live-move.ts";
 import { followNodes, forgetNodes } from "./nodes.ts";
 import { QUORATE_POLICY } from "./policy.ts";
 import { byPriority } from "./priority.ts";
@@ -98,6 +99,7 @@ function withoutQuorum(state: CrmState, now: Milliseconds): CrmState {
 }
 
 function decide(draft: Draft): void {
+  draft.take(followArrivals(draft));
   draft.take(takeRunRequests(draft));
   if (!draft.view.sameRound)
     for (const request of draft.view.requests) draft.take(decideOn(request.guest, () => takeRequest(request, draft)));

@@ -35,6 +35,11 @@ const EVENTS: {
     reason: "Rebalanced",
     message: (s, d) => `guest ${s} moves to node ${d.target} to balance the load`,
   },
+  "guest.move.not-live": {
+    reason: "LiveUnavailable",
+    level: "warning",
+    message: (s, d) => `guest ${s} is stopped for its move to node ${d.target}: ${d.why}`,
+  },
   "guest.move.postponed": {
     reason: "MovePostponed",
     level: "warning",

@@ -2,6 +2,7 @@
 import { named } from "../../../lib/named.ts";
 import type { AnyChange, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
+import { holdsUpGuest } from "./live-move.ts";
 import type { CrmEffect, NodeView } from "./types.ts";
 import type { World } from "./world.ts";
 
@@ -29,7 +30,8 @@ export function fenceNodes(world: World): Fences {
     const view = named(world.view.nodes, name);
     const guests = waiting.get(name) ?? [];
     if (!view) continue;
-    if (guests.length === 0 && world.nodes.get(name)?.state !== "Fence" && !isKnownOff(view)) continue;
+    const isIdle = guests.length === 0 && world.nodes.get(name)?.state !== "Fence";
+    if (isIdle && !isKnownOff(view) && !holdsUpGuest(name, world)) continue;
     if (cameBack(view, world)) {
       changes.push(...cancelFence(name, guests, world));
       cancelled = true;
@@ -69,13 +71,8 @@ function acknowledge(node: string, guests: readonly string[], world: World): Any
     { events: [haEvent("fence.acknowledged", node, {})] },
     { node, record: { state: "Unknown", fencedAt: world.now } },
     { events: [haEvent("notify.fence-done", node, {}, "notice")] },
-    ...guests.map((guest): GuestChange => ({ guest, to: "Recovery", record: { target: targetOf(guest, world) } })),
+    ...guests.map((guest): GuestChange => ({ guest, to: "Recovery" })),
   ];
-}
-
-/** The target of a live move that was under way. */
-function targetOf(guest: string, world: World): string | undefined {
-  return world.guests.get(guest)?.target;
 }
 
 /**
@@ -95,8 +92,6 @@ function cancelFence(node: string, guests: readonly string[], world: World): Any
 }
 
 function goOn(guest: string, on: string, world: World): GuestChange {
-  const target = targetOf(guest, world);
-  if (target !== undefined) return { guest, to: "Migrate", record: { target } }; // its agent finds out whether it has arrived
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
   // If another node says that the guest runs there, that must be cleared up first.

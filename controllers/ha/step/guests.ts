@@ -9,6 +9,7 @@ import { dataOn, hasNewest } from "./data.ts";
 import { avoidOutdatedData, leaveFailedStorage, placeAgain, returnToData } from "./data-rules.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail, type Rule } from "./guest-case.ts";
+import { awaitsBinding } from "./live-move.ts";
 import { markHome, moveEnded, moveWhereItBelongs, startElsewhere, waitUntilItLeft } from "./moves.ts";
 import { fenceWhenKnownOff, fenceWithNode, freezeForRestart, thaw, waitForNode, whileOnline } from "./node-loss.ts";
 import { place, placesOf } from "./placement.ts";
@@ -33,6 +34,10 @@ import {
 import { isDraining, isOnline, type World } from "./world.ts";
 
 const MOVING: readonly Rule[] = [fenceWithNode, waitForNode, waitUntilItLeft, onAnswer(moveEnded)];
+
+/** Nobody waits for the transfer of a guest that is to stop. */
+const stopInsteadOfMove: Rule = (guest, world) =>
+  world.policy.movesLiveOnlyWhatRuns ? stopUnwanted(guest) : undefined;
 
 const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   RequestStart: [waitWhileElsewhere, avoidOutdatedData, startWhereLoadIsLow, startApart, start],
@@ -65,7 +70,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
   Fence: [leaveMaintainedNode], // the guest waits until its node is fenced: see fenceNodes
   Recovery: [recover],
   Freeze: [fenceWhenKnownOff, thaw],
-  Migrate: MOVING,
+  Migrate: [fenceWithNode, waitForNode, stopInsteadOfMove, waitUntilItLeft, onAnswer(moveEnded)],
   Relocate: MOVING,
   Error: [leaveErrorWhenDisabled],
   Ignored: [],
@@ -113,6 +118,7 @@ export function decideGuest(id: string, world: World): readonly GuestChange[] {
   const view = named(world.view.guests, id);
   if (!found || !view) return NOTHING;
   let guest: Case = { id, record: found, view };
+  if (awaitsBinding(guest)) return NOTHING;
   let changes: GuestChange[] | undefined;
   for (const rule of (found.withoutHa ? RULES_WITHOUT_HA : RULES)[found.state]) {
     const change = rule(guest, world);

@@ -5,8 +5,9 @@ import { type Change, type RecordFields, WAIT } from "./change.ts";
 import { dataOn, hasNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import { type Case, fail } from "./guest-case.ts";
+import { relocateInstead, whyNotLive } from "./live-move.ts";
 import { place } from "./placement.ts";
-import type { DecidedState, GuestRecord, GuestView, HaEvent, MoveMode, Outcome } from "./types.ts";
+import type { DecidedState, GuestRecord, HaEvent, MoveMode, Outcome } from "./types.ts";
 import { isDraining, type World } from "./world.ts";
 
 interface Move {
@@ -26,11 +27,9 @@ export function move({ id, record }: Case, { target, mode, cause }: Move, fields
 }
 
 /** Only a running guest is moved live: for its agent, a live move means that the guest runs. */
-export function movesLive(view: GuestView, world: World): boolean {
-  return view.canMoveLive && (!world.policy.movesLiveOnlyWhatRuns || view.running);
+function modeOf(guest: Case, target: string, world: World): MoveMode {
+  return whyNotLive(guest, target, world) === undefined ? "live" : "restart";
 }
-
-const modeOf = (view: GuestView, world: World): MoveMode => (movesLive(view, world) ? "live" : "restart");
 
 /** A guest that leaves a node in maintenance returns to it. It has returned when it is there and the node is online. */
 export function markHome({ id, record }: Case, world: World): Change | undefined {
@@ -46,7 +45,7 @@ export function markHome({ id, record }: Case, world: World): Change | undefined
 
 /** The guest moves where a rule, maintenance or its home wants it, and away from a node that leaves the cluster. */
 export function moveWhereItBelongs(guest: Case, world: World): Change | undefined {
-  const { id, record, view } = guest;
+  const { id, record } = guest;
   if (named(world.view.nodes, record.node)?.agentAlive === false) return undefined; // no agent is there to move it
   if (isDraining(world, record.node) === false) return undefined;
   const { moveBackoff, home } = record;
@@ -54,7 +53,7 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
   const { node: target } = place(id, record, "stay", world);
   if (target === undefined || target === record.node) return undefined;
   const fields = target === home && !world.policy.homeOutlastsFailedMove ? { home: undefined } : {};
-  const change = move(guest, { target, mode: modeOf(view, world), cause: "placement" }, fields);
+  const change = move(guest, { target, mode: modeOf(guest, target, world), cause: "placement" }, fields);
   if (target !== home) return change;
   const returns = haEvent("guest.move.back", id, { target, cause: "maintenance-end" });
   return { ...change, events: [returns, ...(change.events ?? [])] };
@@ -100,6 +99,8 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
     case "WrongNode":
       return fail(guest, { what: "move", reason: "wrong-node" });
     case "Failed": {
+      const instead = relocateInstead(guest, world);
+      if (instead !== undefined) return instead;
       const moveBackoff = nextMove(record, world);
       return { events: failedMove(id, moveBackoff, world), to, record: { moveBackoff }, shown: { node } };
     }
@@ -144,7 +145,7 @@ export function startElsewhere(guest: Case, world: World): Change {
     const again = haEvent("guest.start-failed", id, { next: "retry-here", tried: triedNodes }, "warning");
     return { events: [failed, again], asksAnew: true, data: record.command.data, record: tried };
   }
-  const change = move(guest, { target, mode: modeOf(view, world), cause: "placement" }, tried);
+  const change = move(guest, { target, mode: modeOf(guest, target, world), cause: "placement" }, tried);
   return { ...change, events: [failed, ...(change.events ?? [])] };
 }
 

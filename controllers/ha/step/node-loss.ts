@@ -16,9 +16,7 @@ export function fenceWithNode(guest: Case, world: World): Change | undefined {
   if (!isLost(world, record.node)) return undefined;
   if (record.withoutHa) return WAIT;
   if (!isGuarded(guest, world)) return waitForProof(guest, world);
-  // A live move may have ended without anybody hearing of it.
-  const mayHaveArrived = world.policy.liveMoveMayHaveArrived && record.state === "Migrate";
-  return { to: "Fence", record: { target: mayHaveArrived ? record.target : undefined } };
+  return { to: "Fence" };
 }
 
 /** Only a fence device, a person or the return of the node can free the guest. */

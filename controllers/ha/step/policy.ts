@@ -17,8 +17,6 @@ export interface CrmPolicy {
   readonly heedsWhatRuns: boolean;
   /** A binding that differs from the record is taken seriously: a leader that died, or a person, may have changed it. */
   readonly heedsBindings: boolean;
-  /** A live move that was under way when its node was lost may have arrived. */
-  readonly liveMoveMayHaveArrived: boolean;
   /** Only a guest that runs is moved live. */
   readonly movesLiveOnlyWhatRuns: boolean;
   /** A guest in `Fence` waits for the fence, also where its node is in maintenance. */
@@ -55,7 +53,6 @@ export const QUORATE_POLICY: CrmPolicy = {
   lastWordStays: true,
   heedsWhatRuns: true,
   heedsBindings: true,
-  liveMoveMayHaveArrived: true,
   movesLiveOnlyWhatRuns: true,
   fenceWaitsInMaintenance: true,
   apartBeforePreference: true,

@@ -4,6 +4,7 @@ import { type Change, WAIT } from "./change.ts";
 import { chosenOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
+import { waitsForTarget } from "./live-move.ts";
 import { move } from "./moves.ts";
 import { place } from "./placement.ts";
 import type { CrmEffect, DecidedState, HaEvent } from "./types.ts";
@@ -41,21 +42,19 @@ const REPORT_GRACE = 3_000;
  * Gives the guest to the node where it goes on. Tried again in each step until there is one. The first of these that is known counts:
  *
  * 1. The node that says that the guest runs there.
- * 2. The target of a live move that was under way: the guest may have arrived before its source died. So it belongs to the target even
- *    if that node is gone by now, and counts as unguarded until the agent there answers for it.
- * 3. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery, and nothing is
+ * 2. The node that it is bound to, when that is not the fenced one: a leader that has died since decided this recovery, and nothing is
  *    proven of that node.
- * 4. The best place. If it lacks the newest data and another node can send them, the guest goes by way of that node.
+ * 3. The best place. If it lacks the newest data and another node can send them, the guest goes by way of that node.
  */
 export function recover(guest: Case, world: World): Change | undefined {
   const { id, record, view } = guest;
   const [running, ...others] = world.policy.heedsWhatRuns ? (view.runsOn ?? []) : [];
   if (others.length > 0)
     return { events: [haEvent("guest.runs-twice", id, { nodes: [running, ...others].join(", ") })], to: "Error" };
-  const arrived = isKnown(record.target, world) ? record.target : undefined;
+  if (running === undefined && waitsForTarget(guest)) return WAIT;
   const isRefused = view.data !== undefined && isOnline(world, record.node);
   if (isRefused && world.now - record.since < REPORT_GRACE) return WAIT;
-  const known = running ?? arrived ?? boundElsewhere(guest, world);
+  const known = running ?? boundElsewhere(guest, world);
   const best = place(id, record, "recover", world).node;
   const detour = known === undefined ? byWayOfHolder(guest, best, world) : undefined;
   if (detour !== undefined) return detour;
@@ -64,8 +63,8 @@ export function recover(guest: Case, world: World): Change | undefined {
   const fencedAt = isRefused ? {} : { fencedAt: world.nodes.get(record.node)?.fencedAt ?? world.now };
 
   const { events, effects } = staleLock(guest);
-  const staysDown = view.requested === "Disabled" && arrived === undefined;
-  const to: DecidedState = view.requested === "Started" ? "Started" : staysDown ? "Stopped" : "RequestStop";
+  const to: DecidedState =
+    view.requested === "Started" ? "Started" : view.requested === "Disabled" ? "Stopped" : "RequestStop";
   return {
     events: [haEvent("guest.recover", id, { node: record.node, target: node }), ...events],
     effects,
@@ -74,7 +73,7 @@ export function recover(guest: Case, world: World): Change | undefined {
     data: node === best ? chosenOn(id, node, world) : undefined,
     record: {
       node,
-      guarded: running === undefined && arrived === undefined,
+      guarded: running === undefined,
       failover: { from: record.node, ...fencedAt },
     },
     shown: to === "Stopped" ? {} : { node },

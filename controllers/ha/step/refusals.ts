@@ -6,6 +6,7 @@ export const REFUSALS = {
   "must-stay-apart": "MustStayApart",
   "target-storage": "TargetCannotStart",
   "data-elsewhere": "NewestDataElsewhere",
+  "not-live": "LiveUnavailable",
   "already-there": "AlreadyThere",
   "already-stopped": "AlreadyStopped",
 } as const satisfies Record<string, string>;

@@ -4,7 +4,8 @@ import type { Change, GuestChange } from "./change.ts";
 import { dataOn, hasNewest, holderOfNewest } from "./data.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
-import { move, movesLive } from "./moves.ts";
+import { whyNotLive } from "./live-move.ts";
+import { move } from "./moves.ts";
 import { placesOf } from "./placement.ts";
 import type { Refusal } from "./refusals.ts";
 import type { GuestRequest, RefusedRequest } from "./types.ts";
@@ -52,7 +53,8 @@ export function takeMove(request: MoveRequest, world: World): readonly GuestChan
 
 /**
  * The guest stays on its node. That is safe at any moment before the CRM has taken the answer of its agent: until then the guest is bound to this
- * node, so no other node starts it. If it was stopped already, it is started here again. A live move may have arrived, so it is never taken back.
+ * node, so no other node starts it. If it was stopped already, it is started here again. If a live migration hands it over all the same,
+ * `followArrivals` corrects the record.
  */
 function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, world: World): readonly GuestChange[] {
   const record = world.guests.get(guest);
@@ -61,7 +63,7 @@ function cancelMove({ guest, id }: Extract<GuestRequest, { op: "cancel" }>, worl
   const { node, queued, state, command } = record;
   const events = [haEvent("command.cancelled", guest, { node })];
   if (queued?.op === "move" && queued.id === id) return [{ guest, events, record: { queued: undefined } }];
-  if (state !== "Relocate" || command.request !== id) return [];
+  if ((state !== "Relocate" && state !== "Migrate") || command.request !== id) return [];
   return [{ guest, events, to: view.requested === "Started" ? "Started" : "RequestStop", shown: { node } }];
 }
 
@@ -115,12 +117,18 @@ export function obeyRequest(guest: Case, world: World): Change | undefined {
 }
 
 function obeyMove(guest: Case, request: MoveRequest, world: World): Change {
-  const { id, record, view } = guest;
+  const { id, record } = guest;
   const { id: asked, target, mode } = request;
   if (target === record.node || !world.placeable.includes(target)) {
     const reason = target === record.node ? "already-there" : "target-not-online";
     const ignored = haEvent("command.ignored", id, { op: "move", mode, target, reason });
     return { events: [ignored], refused: refusal(request, reason), record: { queued: undefined }, goesOn: true };
+  }
+  const because = whyNotLive(guest, target, world);
+  if (because !== undefined && asked !== undefined && world.view.liveOnly?.has(asked)) {
+    const rejected = haEvent("command.rejected", id, { op: "move", mode, target, reason: "not-live", because });
+    const refused = refusal(request, "not-live", because);
+    return { events: [rejected], refused, record: { queued: undefined }, goesOn: true };
   }
   // The operator's choice replaces the wish to return home.
   const home = world.policy.moveClearsHome ? { home: undefined } : {};
@@ -129,6 +137,6 @@ function obeyMove(guest: Case, request: MoveRequest, world: World): Change {
     const to = mode === "live" && !onlyWhatRuns ? "Migrate" : "Relocate";
     return { to, record: { ...home, target }, request: asked, shown: { node: record.node, target } };
   }
-  const isLive = mode === "live" && (!onlyWhatRuns || movesLive(view, world));
+  const isLive = mode === "live" && (!onlyWhatRuns || because === undefined);
   return { ...move(guest, { target, mode: isLive ? "live" : "restart", cause: "command" }, home), request: asked };
 }

@@ -79,7 +79,7 @@ export interface GuestRecord {
   readonly state: DecidedState;
   /** Where the guest belongs (and runs, when it does). */
   readonly node: string;
-  /** Migrate and Relocate: where it is going. Fence and Recovery: where it was going live, so that it may run there already. */
+  /** Migrate and Relocate: where it is going. */
   readonly target?: string;
   /** When `state` was entered. */
   readonly since: Milliseconds;
@@ -94,7 +94,7 @@ export interface GuestRecord {
   readonly home?: string;
   /**
    * A proof by time-outs holds for this guest on its node: it does not run there without an armed watchdog. False for a guest
-   * that ran before its agent answered for it: just adopted, arrived live, left in Error, or frozen while watchdogs were closed. An
+   * that ran before its agent answered for it: just adopted, left in Error, or frozen while watchdogs were closed. An
    * answer to the current command that was given under an armed watchdog counts as well, and no other answer does.
    */
   readonly guarded?: boolean;
@@ -109,6 +109,8 @@ export interface GuestRecord {
   /** Volatile: the uids of its HAResource, and of the Guest that it was last seen with. */
   readonly uid?: string;
   readonly guestUid?: string;
+  /** Volatile: the run that its last live migration began. */
+  readonly arrivedRun?: number;
   /** Volatile: an accepted request that has not been acted on. */
   readonly queued?: GuestOrder;
   /** Volatile: the result already taken into account, as `uid/outcome`. */
@@ -224,6 +226,10 @@ export interface NodeView {
   readonly guestsWait?: boolean;
   /** Its agent writes no DiskInventory, so its snapshots record no lineage. */
   readonly withoutInventory?: boolean;
+  /** Its agent is of a release without live migration. */
+  readonly withoutLiveMoves?: true;
+  /** Guests that its Lease names because of a live migration, and that do not run there once it is proven gone. Absent: none. */
+  readonly leftByMoves?: readonly string[];
   /** Why its watchdog cannot be armed, as its agent reports. Then its agent starts no guests. */
   readonly watchdogProblem?: string;
   /** M of this node: after it has been away for this long, nothing runs on it any more. Absent: not known. */
@@ -231,6 +237,16 @@ export interface NodeView {
   readonly capacity: { readonly cpu: number; readonly memory: number };
   /** Measured load of the node, for the dynamic scheduler. */
   readonly measured?: { readonly cpu: number; readonly memory: number };
+}
+
+/** A live migration has passed its point of no return. */
+export interface Arrival {
+  readonly source: string;
+  readonly target: string;
+  /** The run that begins on the target. */
+  readonly run: number;
+  /** The target's watchdog guards the guest. */
+  readonly armed: boolean;
 }
 
 export interface GuestView {
@@ -267,6 +283,10 @@ export interface GuestView {
   readonly priority?: number;
   /** Its driver can move it live (a virtual machine); otherwise a move chosen by the CRM is a restart move. */
   readonly canMoveLive: boolean;
+  /** A handover that its Guest does not show yet. */
+  readonly arrival?: Arrival;
+  /** Nodes that receive it in a live migration, and have not resumed it. Absent: none. */
+  readonly incomingOn?: readonly string[];
   /** Time-out of an ordinary stop. */
   readonly stopTimeoutSeconds?: number;
   /** What it would start from on each node. Absent: it has no local disks. */
@@ -355,6 +375,8 @@ export interface CrmView {
   readonly policy: HaPolicy;
   /** New requests since the last step, in order. */
   readonly requests: readonly GuestRequest[];
+  /** The ids of requests that forbid a restart in place of a live migration. Absent: none. */
+  readonly liveOnly?: ReadonlySet<string>;
 }
 
 /** Effects of a step, in the order in which they must be applied. */
@@ -381,6 +403,8 @@ export type CrmEffect =
       /** A guest without HA is taken from a host that is confirmed off. That holds only while its Lease is as in the view. */
       readonly forced?: true;
     }
+  /** Bind the guest to the target of its live migration, and write that this run began there. */
+  | { readonly type: "recordArrival"; readonly guest: string; readonly node: string; readonly run: number }
   | { readonly type: "removeLock"; readonly guest: string; readonly lock: string }
   | { readonly type: "setDisarm"; readonly disarm: DisarmRecord | undefined }
   /** Write the condition StoreWentBack of the Cluster. When it begins, everything is read anew before the next step. */

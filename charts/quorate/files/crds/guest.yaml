@@ -1227,6 +1227,11 @@ spec:
                       type: string
                       format: date-time
                       description: When the snapshot, copy or backup was taken.
+                reservedRun:
+                  type: integer
+                  format: int64
+                  minimum: 1
+                  description: The run number that the last live migration set aside for its target, which begins that run without the API server.
                 lock:
                   type: string
                   maxLength: 63

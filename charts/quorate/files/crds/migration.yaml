@@ -304,8 +304,8 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   description: >-
-                    One condition, Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and message say
-                    why, and what to do.
+                    Succeeded. Unknown: it waits or runs. True: the guest is on the target. False: it failed. Reason and message say why, and what to
+                    do. Live, only as False: why a running machine is stopped for the move.
                   items:
                     title: Condition
                     type: object

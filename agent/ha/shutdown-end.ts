@@ -1,0 +1,91 @@
+/** The last effects of a shutdown. The step asks for them only once, when no guest is left, so they are repeated here until they succeed. */
+import type { Clock } from "../../lib/clock.ts";
+
+type Debt = "disarmWatchdog" | "releaseLease" | "vacate";
+
+/** Keeps others than the agent from starting these guests, also after a reboot. */
+export interface StartBarring {
+  set(guests: readonly string[]): Promise<void>;
+  lift(): Promise<void>;
+}
+
+export interface ShutdownEndOptions {
+  readonly clock: Clock;
+  readonly startBar: StartBarring | undefined;
+  /** Logs a failure. @returns false after one */
+  readonly attempt: (what: string, effort: () => Promise<boolean>) => Promise<boolean>;
+}
+
+/** How the debts are paid. The first two call `paid` when they succeed. */
+interface Means {
+  readonly disarm: () => Promise<unknown>;
+  readonly release: () => Promise<unknown>;
+  /** Writes a heartbeat, with `barred`, into the free Lease. */
+  readonly beat: () => Promise<void>;
+  readonly guestsUnderHa: readonly string[];
+}
+
+/** They are tried for this long. Then the host goes down without them. */
+const OWED_MS = 15_000;
+
+export class ShutdownEnd {
+  readonly #options: ShutdownEndOptions;
+  readonly #owed = new Set<Debt>();
+  #exitedAt: number | undefined;
+  #barred: readonly string[] | undefined;
+
+  constructor(options: ShutdownEndOptions) {
+    this.#options = options;
+  }
+
+  /** The step has exited. */
+  get hasBegun(): boolean {
+    return this.#exitedAt !== undefined;
+  }
+
+  get isOver(): boolean {
+    if (this.#exitedAt === undefined) return false;
+    return this.#owed.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > OWED_MS;
+  }
+
+  /** The guests that cannot start on this host without its agent. */
+  get barred(): readonly string[] | undefined {
+    return this.#barred;
+  }
+
+  begin(): void {
+    this.#exitedAt ??= this.#options.clock.elapsedMs();
+  }
+
+  owe(debt: Debt): void {
+    this.#owed.add(debt);
+  }
+
+  paid(debt: Debt): void {
+    this.#owed.delete(debt);
+  }
+
+  async pay(means: Means): Promise<void> {
+    if (this.#owed.has("disarmWatchdog")) await means.disarm();
+    if (this.#owed.has("releaseLease")) await means.release();
+    if (this.#owed.has("vacate")) await this.#vacate(means);
+  }
+
+  async liftBar(): Promise<void> {
+    await this.#options.attempt("let the units of guests start again", async () => {
+      await this.#options.startBar?.lift();
+      return false;
+    });
+  }
+
+  /** Lets the CRM recover the guests if this host returns without an agent. */
+  async #vacate({ beat, guestsUnderHa }: Means): Promise<void> {
+    await this.#options.attempt("say that this host is vacated", async () => {
+      await this.#options.startBar?.set(guestsUnderHa);
+      this.#barred = guestsUnderHa;
+      await beat();
+      this.paid("vacate");
+      return false;
+    });
+  }
+}

@@ -1,0 +1,40 @@
+/** Whether a host can take over a running guest. Pure. */
+import type { Needs, Offer } from "./types.ts";
+
+const MIB = 1024 * 1024;
+/** A CPU of another vendor lacks dozens. */
+const NAMED_FEATURES = 8;
+
+/** @returns each cause with its remedy, as sentences about the target. Empty: it can. */
+export function obstacles(needs: Needs, offer: Offer): string[] {
+  const features = needs.cpuFeatures.filter((feature) => !offer.cpuFeatures.includes(feature));
+  const bridges = needs.bridges.filter((bridge) => !offer.bridges.includes(bridge));
+  const named = `${features.slice(0, NAMED_FEATURES).join(", ")}${features.length > NAMED_FEATURES ? " and more" : ""}`;
+  return [
+    needs.accelerator !== offer.accelerator &&
+      `it runs machines with ${offer.accelerator}, and the guest runs with ${needs.accelerator}`,
+    features.length > 0 && `its CPU lacks ${named}; give the guest a CPU model that both hosts have`,
+    !offer.machineTypes.includes(needs.machineType) && `its QEMU lacks machine type ${needs.machineType}; upgrade it`,
+    release(offer.qemuVersion) < release(needs.qemuVersion) &&
+      `its QEMU ${offer.qemuVersion} is older than the guest's ${needs.qemuVersion}; upgrade it`,
+    bridges.length > 0 && `it lacks bridge ${bridges.join(", ")}; create it`,
+    offer.freeMemoryBytes < needs.memoryBytes &&
+      `it has ${mib(offer.freeMemoryBytes)} of free memory, and the guest needs ${mib(needs.memoryBytes)}`,
+    ...[...Map.groupBy(needs.volumes, ({ storageName }) => storageName)].map(([storage, volumes]) => {
+      if (!Object.hasOwn(offer.freeBytes, storage)) return `it lacks storage "${storage}"`;
+      const free = offer.freeBytes[storage] ?? Infinity;
+      const needed = volumes.reduce((sum, { name, bytes }) => sum + (offer.copies.includes(name) ? 0 : bytes), 0);
+      return free < needed && `storage "${storage}" has ${mib(free)} free there, and the disks need ${mib(needed)}`;
+    }),
+  ].filter((cause) => cause !== false);
+}
+
+/** Stable updates of one release read each other's migration streams. */
+function release(version: string): number {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major * 1000 + minor;
+}
+
+function mib(bytes: number): string {
+  return `${Math.round(bytes / MIB)} MiB`;
+}

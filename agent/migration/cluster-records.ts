@@ -1,0 +1,96 @@
+/** `Records` on the API server. */
+import {
+  agentManager,
+  bytesOf,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  implicitResource,
+  MIGRATIONS,
+  MOVES_ANNOTATION,
+  nodeLeaseName,
+  parseMoves,
+} from "../../crds/index.ts";
+import { execute, LEASES, leaseHolder, patch } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { GuestWatch } from "../guests/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { Records } from "./parts.ts";
+import type { Limits, Move } from "./types.ts";
+
+export interface ClusterRecordsOptions
+  extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
+    Pick<Records, "announce"> {
+  readonly guests: Pick<GuestWatch, "look" | "running">;
+  readonly caches: Pick<NodeCaches, "continues" | "guest">;
+  readonly isArmed: () => boolean;
+  readonly goesDown: () => boolean;
+  /** The other members of this host's corosync, if that is quorate. */
+  readonly members: () => readonly string[];
+}
+
+const DOWNTIME_MS = 100;
+const ARMING_MS = 10_000;
+
+export function clusterRecords(options: ClusterRecordsOptions): Records {
+  const { node, namespace, client, caches, announce, guests } = options;
+  return {
+    announce,
+    refresh: () => guests.look(),
+    hasProcess: (name) => guests.running(name) !== false,
+    guest: (name) => caches.guest(name),
+    hindrance: (move) => hindrance(move, options),
+    readGuest: (name) => client.get(GUESTS, { namespace, name }),
+    reserve: async ({ metadata }, reservedRun) => {
+      const { uid, resourceVersion } = metadata;
+      const change = { metadata: { uid, resourceVersion }, status: { reservedRun } };
+      await execute(client, patch(GUESTS, metadata, change, agentManager(node), "status"));
+    },
+    readLease: async (of) => {
+      const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(of) });
+      const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${of}/`);
+      return { isHeld, moves: parseMoves(lease?.metadata.annotations?.[MOVES_ANNOTATION]) };
+    },
+    limits: (migrationUid) => limitsOf(migrationUid, options),
+    admit: (move) => admit(move, options),
+  };
+}
+
+async function limitsOf(uid: string | undefined, { client, namespace }: ClusterRecordsOptions): Promise<Limits> {
+  if (uid === undefined) return { downtimeMs: DOWNTIME_MS };
+  const { items } = await client.list(MIGRATIONS, { namespace });
+  const spec = items.find(({ metadata }) => metadata.uid === uid)?.spec;
+  if (spec === undefined) throw new QuorateError("Aborted", "its Migration was deleted");
+  const { type, network, bandwidth, maxDowntimeMilliseconds: downtimeMs = DOWNTIME_MS } = spec;
+  const rate = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };
+  return { downtimeMs, ...rate, ...(type && { type }), ...(network && { network }) };
+}
+
+function hindrance({ source }: Move, { caches, goesDown, members }: ClusterRecordsOptions): string | undefined {
+  if (goesDown()) return "the host is shutting down";
+  if (!members().includes(source)) return `the host has no quorum together with ${source}`;
+  return caches.continues() ? undefined : "its Cluster has not adopted the host";
+}
+
+/** The CRM's command is the permit. Nothing runs here without the source's verdict, so other nodes' Leases need not be read. */
+async function admit(move: Move, options: ClusterRecordsOptions): Promise<Guest> {
+  const { node, namespace, client, clock, isArmed } = options;
+  const key = { namespace, name: move.guest };
+  const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
+  const refused = (why: string) => new QuorateError("Aborted", `${node} does not take Guest "${move.guest}": ${why}`);
+  if (guest?.status?.nodeName !== move.source || guest.status.reservedRun !== move.run)
+    throw refused("it has changed since the migration began");
+  const { state, nodeName, targetNodeName, command } = (resource ?? implicitResource(guest)).status ?? {};
+  if (state !== "Migrate" || command?.uid !== move.uid || nodeName !== move.source || targetNodeName !== node)
+    throw refused("no command asks for this migration");
+  const hindered = hindrance(move, options);
+  if (hindered !== undefined) throw refused(hindered);
+  // The LRM arms it when it sees the command.
+  const until = clock.elapsedMs() + ARMING_MS;
+  while (resource !== undefined && !isArmed()) {
+    if (clock.elapsedMs() > until) throw refused(`its watchdog is not armed; see ClusterNode "${node}"`);
+    await clock.sleep(100);
+  }
+  return guest;
+}

@@ -1,0 +1,5 @@
+/** Live migration: the protocol between a source and a target. The mechanics move the bytes. */
+export { clusterRecords } from "./cluster-records.ts";
+export { LiveMoves } from "./live-moves.ts";
+export { HostMechanics } from "./mechanics/index.ts";
+export type { Mechanics, Move, Needs, Offer, Request, SendOptions } from "./types.ts";

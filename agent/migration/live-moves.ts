@@ -1,0 +1,121 @@
+import type { MoveReport, MoveReports } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { StartRefused } from "../guests/index.ts";
+import { type Mark, type MarkHost, Marks } from "./marks.ts";
+import type { MoveParts } from "./parts.ts";
+import { Source } from "./source.ts";
+import { Target } from "./target.ts";
+import type { Request } from "./types.ts";
+
+export interface LiveMovesOptions extends Omit<MoveParts, "marks"> {
+  readonly host: MarkHost;
+  readonly namespace: string;
+}
+
+const OPS: readonly unknown[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies Request["op"][];
+/** The pause between two looks at a mark doubles from the first to the last. */
+const FIRST_LOOK_MS = 125;
+const LAST_LOOK_MS = 1_000;
+
+/** The live migrations from and to this node. */
+export class LiveMoves {
+  readonly #parts: MoveParts;
+  readonly #source: Source;
+  readonly #target: Target;
+  #signal: AbortSignal | undefined;
+
+  constructor({ host, namespace, ...options }: LiveMovesOptions) {
+    const marks = new Marks(host, namespace, (mark) => {
+      if (mark !== undefined) void this.#tend(mark);
+      // The other marks are written while the guest stands still, which nothing may prolong.
+      if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
+    });
+    this.#parts = { ...options, marks };
+    this.#source = new Source(this.#parts);
+    this.#target = new Target(this.#parts);
+  }
+
+  /** Call this before anything is reported or started. It needs no API server, so a paused guest does not wait for one. */
+  async begin(signal: AbortSignal): Promise<void> {
+    this.#signal = signal;
+    await this.#parts.marks.load();
+  }
+
+  /** Does what follows from a mark, for as long as it is there. */
+  async #tend(mark: Mark): Promise<void> {
+    const { node, clock, log, marks } = this.#parts;
+    const { guest, source } = mark.move;
+    let said = "";
+    for (let pause = FIRST_LOOK_MS; ; pause = Math.min(2 * pause, LAST_LOOK_MS)) {
+      await clock.sleep(pause, this.#signal).catch(() => undefined);
+      if (this.#signal?.aborted || marks.get(guest) !== mark) return;
+      try {
+        await (source === node ? this.#source : this.#target).settle(mark);
+      } catch (error) {
+        const { reason, message } = classify(error);
+        if (message !== said) log.warn({ guest, reason }, `the live migration is not settled yet: ${message}`);
+        said = message;
+      }
+    }
+  }
+
+  /** See `Source.send`. */
+  send(...asked: Parameters<Source["send"]>): Promise<void> {
+    return this.#source.send(...asked);
+  }
+
+  /** Waits until the guest has no mark on this host. */
+  async settled(guest: string, signal: AbortSignal): Promise<void> {
+    while (this.has(guest)) await this.#parts.clock.sleep(FIRST_LOOK_MS, signal);
+  }
+
+  /** @param from the node, by its certificate */
+  async answer(from: string, request: unknown): Promise<void> {
+    const { node } = this.#parts;
+    const { op, move } = (request ?? {}) as Partial<Request>;
+    const isNamed = typeof move?.guest === "string" && /^[a-z0-9-]{1,63}$/.test(move.guest);
+    const isWhole = OPS.includes(op) && isNamed && typeof move.uid === "string" && Number.isSafeInteger(move.run);
+    if (!isWhole || move.source !== from || move.target !== node || from === node)
+      throw new QuorateError("Aborted", `${from} sent a request that is of no live migration from it to ${node}`);
+    await this.#target.answer(request as Request);
+  }
+
+  /** The guest is on its way from or to this node. No run of it begins here meanwhile. */
+  has(guest: string): boolean {
+    return this.#parts.marks.get(guest) !== undefined;
+  }
+
+  /** Whether the guest must not be taken for running here, whatever its process does. */
+  isUnsettled(guest: string): boolean {
+    const mark = this.#parts.marks.get(guest);
+    return mark !== undefined && mark.phase !== "Sending" && !this.#target.isStuck(mark);
+  }
+
+  /** @throws StartRefused while the guest has a mark here; QuorateError WrongData if its storage keeps that from being settled */
+  requireStartable(guest: string): void {
+    const { node, marks } = this.#parts;
+    const mark = marks.get(guest);
+    if (mark === undefined) return;
+    const what = `a live migration of Guest "${guest}" is not settled on ${node}`;
+    if (!this.#target.isStuck(mark)) throw new StartRefused("Locked", `${what} yet`);
+    throw new QuorateError("WrongData", `${what}, because its storage fails; see the agent's log`);
+  }
+
+  /** Guests that this node may be told to resume, or has just resumed. */
+  incoming(): string[] {
+    return this.#incoming().flatMap(({ move }) => (this.isUnsettled(move.guest) ? [move.guest] : []));
+  }
+
+  /** @param isGuarded an armed watchdog guards the guest here */
+  reports(isGuarded: (guest: string) => boolean): MoveReports {
+    const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#target.isStuck(mark));
+    const here = told.map(({ move: { guest, ...move }, guestUid, phase }) => {
+      return [guest, { phase, ...move, guestUid, armed: isGuarded(guest) } as MoveReport] as const;
+    });
+    return new Map([...this.#source.reports(), ...here]);
+  }
+
+  #incoming(): Mark[] {
+    return this.#parts.marks.all().filter(({ move }) => move.target === this.#parts.node);
+  }
+}

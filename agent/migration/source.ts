@@ -1,0 +1,211 @@
+/** The source of a live migration. It alone decides: before its mark `HandedOver` the guest goes on here, and after it never again. */
+import type { Guest, MoveFigures, MoveReport, SourcePhase } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { Turns } from "../turns.ts";
+import type { Mark } from "./marks.ts";
+import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
+import type { Limits, Progress, Request } from "./types.ts";
+
+/** The guest stands still while the source waits for `complete` and `handOver`. */
+const IN_PAUSE_MS = 5_000;
+const TIMEOUT_MS: Readonly<Record<Request["op"], number>> = {
+  check: 30_000,
+  prepare: 300_000,
+  complete: IN_PAUSE_MS,
+  handOver: IN_PAUSE_MS,
+  abort: IN_PAUSE_MS,
+};
+/** The figures of a finished migration are reported for this long. */
+const ENDED_MS = 30_000;
+/** The rate is measured over at least this time, and figures are reported no more often. */
+const RATE_MS = 900;
+
+/** What is known of a migration beside its mark. It ends with the agent. */
+interface Attempt extends Pick<Mark, "move" | "guestUid"> {
+  readonly limits: Pick<Limits, "network">;
+  phase: SourcePhase;
+  figures: MoveFigures;
+  /** While the transfer runs: ends it. */
+  transfer?: AbortController | undefined;
+  sample?: { readonly at: number; readonly bytes: number };
+  pausedAt?: number;
+  isTold?: true;
+  hasLeft?: true;
+  endedAt?: number;
+}
+
+export class Source {
+  readonly #parts: MoveParts;
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #turns = new Turns();
+
+  constructor(parts: MoveParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Resolves when the guest was handed over. Rejects with the guest unharmed on this host. The guest must have no mark here.
+   * @throws QuorateError LiveUnavailable if it cannot move live
+   */
+  async send(
+    name: string,
+    target: string,
+    { uid, migrationUid }: { readonly uid: string; readonly migrationUid?: string },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { node, marks, mechanics, records } = this.#parts;
+    const [guest, limits] = await Promise.all([records.readGuest(name), records.limits(migrationUid)]);
+    if (guest?.status?.nodeName !== node)
+      throw new QuorateError("WrongNode", `Guest "${name}" is not bound to ${node}, which therefore cannot move it`);
+    const move = {
+      guest: name,
+      uid,
+      source: node,
+      target,
+      run: Math.max(runOf(guest), guest.status.reservedRun ?? 0) + 1,
+    };
+    const transfer = new AbortController();
+    const guestUid = guest.metadata.uid ?? "";
+    const attempt: Attempt = { move, guestUid, limits, phase: "Preparing", figures: {}, transfer };
+    await this.#ask({ op: "check", move, needs: await mechanics.needs(guest) }, attempt, signal);
+    this.#attempts.set(name, attempt);
+    try {
+      await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
+    } finally {
+      attempt.transfer = undefined;
+      // Either end of the pause follows at once. What fails here is repeated for as long as the mark is there.
+      const mark = marks.get(name);
+      if (mark !== undefined) await this.settle(mark).catch(() => undefined);
+    }
+  }
+
+  async #transfer(guest: Guest, attempt: Attempt, limits: Limits, signal: AbortSignal): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    const { move, guestUid } = attempt;
+    await marks.set({ move, guestUid, phase: "Sending" });
+    // In this order: a target that finds the reservation without the report knows that the migration was given up.
+    await records.announce(signal);
+    await records.reserve(guest, move.run);
+    const { pausedAt } = await mechanics.send(move, guest, {
+      limits,
+      signal,
+      onProgress: (progress) => this.#note(attempt, progress),
+      prepare: (setup) => this.#ask({ op: "prepare", move, setup }, attempt, signal),
+    });
+    attempt.pausedAt = pausedAt;
+    await this.#ask({ op: "complete", move }, attempt, signal);
+    signal.throwIfAborted();
+    await marks.set({ move, guestUid, phase: "HandedOver" });
+  }
+
+  /** Does what follows from a mark. The mark stays until all is done. */
+  settle(mark: Mark): Promise<void> {
+    const { marks, records } = this.#parts;
+    const { move, guestUid } = mark;
+    return this.#turns.run(move.guest, async () => {
+      if (marks.get(move.guest) !== mark) return;
+      const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, limits: {}, phase: "Preparing", figures: {} };
+      this.#attempts.set(move.guest, attempt);
+      if (attempt.transfer === undefined)
+        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#takeBack(mark, attempt);
+      // Nobody could record the handover.
+      const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
+      if (uid !== guestUid || deletionTimestamp !== undefined)
+        attempt.transfer.abort(new QuorateError("GuestNotFound", `Guest "${move.guest}" was deleted while it moved`));
+    });
+  }
+
+  async #takeBack(mark: Mark, attempt: Attempt): Promise<void> {
+    const { marks, mechanics } = this.#parts;
+    const { move } = mark;
+    await marks.confirm(mark);
+    await mechanics.takeBack(move);
+    await marks.remove(move.guest);
+    this.#attempts.delete(move.guest);
+    // A target that does not hear this finds it out from the Lease.
+    void this.#ask({ op: "abort", move }, attempt).catch(() => undefined);
+  }
+
+  async #handOver(mark: Mark, attempt: Attempt): Promise<void> {
+    const { clock, marks, mechanics, records } = this.#parts;
+    if (!attempt.isTold) await this.#tell(attempt);
+    if (!attempt.hasLeft) {
+      await mechanics.leave(mark.move);
+      await records.refresh();
+      attempt.hasLeft = true;
+    }
+    if (!isOnRecord(mark, await records.readGuest(mark.move.guest))) return;
+    attempt.endedAt = clock.elapsedMs();
+    await marks.remove(mark.move.guest);
+  }
+
+  /** A target that does not hear this finds it out from the Lease. */
+  async #tell(attempt: Attempt): Promise<void> {
+    const { clock, log, onChange } = this.#parts;
+    const { move, pausedAt } = attempt;
+    try {
+      await this.#ask({ op: "handOver", move }, attempt);
+      attempt.isTold = true;
+      if (pausedAt !== undefined)
+        attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
+    } catch (error) {
+      log.warn({ guest: move.guest }, `${move.target} has not confirmed the handover: ${classify(error).message}`);
+      // The target may resume the guest at any time from now on, so the downtime is not known.
+      delete attempt.pausedAt;
+    }
+    onChange();
+  }
+
+  async #ask(request: Request, { limits }: Attempt, signal?: AbortSignal): Promise<void> {
+    const { clock, mechanics } = this.#parts;
+    const [late, done] = [new AbortController(), new AbortController()];
+    const ms = TIMEOUT_MS[request.op];
+    const silence = `${request.move.target} has not answered within ${ms / 1000} s; check its agent and the network`;
+    clock.sleep(ms, done.signal).then(
+      () => late.abort(new QuorateError("Stalled", silence)),
+      () => undefined,
+    );
+    const limit = AbortSignal.any([late.signal, ...(signal ? [signal] : [])]);
+    try {
+      await mechanics.ask(request, limits, limit);
+    } catch (error) {
+      throw limit.aborted ? limit.reason : error;
+    } finally {
+      done.abort("answered");
+    }
+  }
+
+  #note(attempt: Attempt, { phase, bytes, total }: Progress): void {
+    const at = this.#parts.clock.elapsedMs();
+    attempt.sample ??= { at, bytes };
+    const ms = at - attempt.sample.at;
+    if (ms < RATE_MS && phase === attempt.phase && phase !== "Switchover") return;
+    const rate = ms >= RATE_MS && { bytesPerSecond: whole(((bytes - attempt.sample.bytes) * 1000) / ms) };
+    if (rate) attempt.sample = { at, bytes };
+    attempt.phase = phase;
+    attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
+  }
+
+  /** For the Lease. A mark is always reported. */
+  reports(): [string, MoveReport][] {
+    const { node, clock, marks } = this.#parts;
+    const reportOf = ({ move: { guest, ...move }, guestUid }: Pick<Mark, "move" | "guestUid">, phase: SourcePhase) =>
+      [guest, { phase, ...move, guestUid, ...this.#attempts.get(guest)?.figures }] satisfies [string, MoveReport];
+    const reports: [string, MoveReport][] = [];
+    for (const [name, attempt] of this.#attempts) {
+      if (attempt.endedAt === undefined) continue;
+      if (clock.elapsedMs() - attempt.endedAt <= ENDED_MS) reports.push(reportOf(attempt, "Ended"));
+      else if (marks.get(name) === undefined) this.#attempts.delete(name);
+    }
+    for (const mark of marks.all().filter(({ move }) => move.source === node)) {
+      const phase = mark.phase === "HandedOver" ? mark.phase : this.#attempts.get(mark.move.guest)?.phase;
+      reports.push(reportOf(mark, phase ?? "Preparing"));
+    }
+    return reports;
+  }
+}
+
+/** One figure that is no count would make the whole report unreadable. */
+function whole(figure: number): number {
+  return Number.isFinite(figure) ? Math.max(0, Math.round(figure)) : 0;
+}

@@ -1,0 +1,165 @@
+/** The target of a live migration. It may give up by itself until it has confirmed `Complete`. From then on it needs the source's verdict, or its fence. */
+import { isSameMove } from "../../crds/index.ts";
+import { rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { Turns } from "../turns.ts";
+import { obstacles } from "./check.ts";
+import type { Mark } from "./marks.ts";
+import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
+import type { Move, Needs, Request } from "./types.ts";
+
+/** `Unknown`: no verdict will come, and the source may have handed the guest over. */
+type Verdict = "HandedOver" | "Aborted" | "Unknown";
+
+export class Target {
+  readonly #parts: MoveParts;
+  readonly #turns = new Turns();
+  /** Marks `Incoming` whose process this agent has started. Other transfers have failed, or ended with their agent. */
+  readonly #receiving = new WeakSet<Mark>();
+  /** Marks `Resumed` whose disks this agent has taken over. */
+  readonly #taken = new WeakSet<Mark>();
+  readonly #stuck = new WeakSet<Mark>();
+
+  constructor(parts: MoveParts) {
+    this.#parts = parts;
+  }
+
+  /** The guest has no process here, and only its disks could not be settled. A storage that fails must not keep it from starting elsewhere. */
+  isStuck(mark: Mark): boolean {
+    return this.#stuck.has(mark);
+  }
+
+  /** The last three ask no API server: the guest stands still meanwhile. */
+  async answer(request: Request): Promise<void> {
+    const { move } = request;
+    if (request.op === "check") return this.#check(move, request.needs);
+    if (request.op === "prepare") return this.#turns.run(move.guest, () => this.#prepare(move, request.setup));
+    if (request.op === "complete") return this.#turns.run(move.guest, () => this.#complete(move));
+    if (request.op === "abort") return this.#follow(move, "Aborted");
+    const running = Promise.withResolvers<void>();
+    this.#follow(move, "HandedOver", running.resolve).then(running.resolve, running.reject);
+    return running.promise;
+  }
+
+  async #check(move: Move, needs: Needs): Promise<void> {
+    const { node, mechanics, records } = this.#parts;
+    const guest = records.guest(move.guest);
+    if (guest === undefined)
+      throw new QuorateError("GuestNotFound", `Guest "${move.guest}" is not known on ${node} yet`);
+    this.#requireSettled(move);
+    const causes = obstacles(needs, await mechanics.offer(guest));
+    if (causes.length > 0)
+      throw new QuorateError("LiveUnavailable", `"${move.guest}" cannot move live to ${node}: ${causes.join("; ")}`);
+  }
+
+  async #prepare(move: Move, setup: unknown): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    this.#requireSettled(move);
+    const { metadata } = await records.admit(move);
+    const { guest, uid, source, target, run } = move;
+    const mark: Mark = { move: { guest, uid, source, target, run }, guestUid: metadata.uid ?? "", phase: "Incoming" };
+    await marks.set(mark);
+    // Announce, then read: whoever starts the guest later sees this node's Lease.
+    await records.announce(new AbortController().signal);
+    await mechanics.receive(move, await records.admit(move), setup);
+    await records.refresh();
+    this.#receiving.add(mark);
+  }
+
+  async #complete(move: Move): Promise<void> {
+    const { clock, marks, mechanics, records } = this.#parts;
+    const mark = this.#markOf(move);
+    if (mark === undefined || !this.#receiving.has(mark) || records.hindrance(move)) throw this.#givenUp(move);
+    await mechanics.complete(move);
+    await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()) });
+  }
+
+  #follow(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
+    return this.#turns.run(move.guest, () => this.#carryOut(move, verdict, onRunning));
+  }
+
+  /** @param onRunning of a source that waits for the guest to run */
+  async #carryOut(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
+    const { marks, mechanics, records } = this.#parts;
+    let mark = this.#markOf(move);
+    if (onRunning !== undefined && (mark === undefined || mark.phase === "Incoming")) throw this.#givenUp(move);
+    if (mark?.phase === "Complete" && verdict === "HandedOver") {
+      mark = { ...mark, phase: "Resumed" };
+      await marks.set(mark);
+    }
+    if (mark === undefined || this.#taken.has(mark)) return;
+    try {
+      if (mark.phase === "Resumed") await mechanics.resume(move, onRunning);
+      // Complete disks may be the only ones with the guest's last writes.
+      else if (mark.dataTime !== undefined && verdict === "Unknown") await mechanics.salvage(move, mark.dataTime);
+      else await mechanics.discard(move);
+    } catch (error) {
+      await records.refresh();
+      if (!records.hasProcess(move.guest)) this.#stuck.add(mark);
+      throw error;
+    }
+    this.#stuck.delete(mark);
+    await records.refresh();
+    if (mark.phase === "Resumed") this.#taken.add(mark);
+    else await marks.remove(move.guest);
+  }
+
+  /** Does what follows from a mark without a request. The mark stays until all is done. */
+  async settle(mark: Mark): Promise<void> {
+    const { marks, records } = this.#parts;
+    const { move, phase } = mark;
+    if (this.#turns.isTaken(move.guest)) return;
+    if (phase === "Resumed") return this.#arrive(mark);
+    const givesUp = phase === "Incoming" && (!this.#receiving.has(mark) || records.hindrance(move) !== undefined);
+    const verdict = givesUp ? "Aborted" : await this.#verdict(mark);
+    await this.#turns.run(move.guest, async () => {
+      // The mark may have gone on meanwhile.
+      if (verdict !== undefined && marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
+    });
+  }
+
+  /** The source removes its report only when it has given up, or after the handover is on record. So the Lease is read first. */
+  async #verdict({ move, guestUid }: Mark): Promise<Verdict | undefined> {
+    const { node, records } = this.#parts;
+    const { isHeld, moves } = await records.readLease(move.source);
+    const report = moves?.get(move.guest);
+    const isReported = isSameMove(move, report);
+    if (isReported && report?.phase !== "HandedOver" && report?.phase !== "Ended")
+      return isHeld ? undefined : "Unknown";
+    const guest = await records.readGuest(move.guest);
+    if (guest?.metadata.uid !== guestUid || moves === undefined) return "Unknown";
+    const { nodeName, lastNodeName, reservedRun = 0 } = guest.status ?? {};
+    if (runOf(guest) === move.run && nodeName === node && lastNodeName === node) return "HandedOver";
+    // The guest has gone on without this node, or the store went back to before the migration.
+    if (runOf(guest) >= move.run || nodeName !== move.source || reservedRun < move.run) return "Unknown";
+    return isReported ? "HandedOver" : "Aborted";
+  }
+
+  /** The CRM believes the report `Resumed` only beside the source's report. */
+  async #arrive(mark: Mark): Promise<void> {
+    const { marks, records } = this.#parts;
+    const { move } = mark;
+    await this.#follow(move, "HandedOver");
+    const isOver =
+      isOnRecord(mark, await records.readGuest(move.guest)) ||
+      !isSameMove(move, (await records.readLease(move.source)).moves?.get(move.guest));
+    if (isOver) await marks.remove(move.guest);
+  }
+
+  #markOf(move: Move): Mark | undefined {
+    const mark = this.#parts.marks.get(move.guest);
+    return isSameMove(move, mark?.move) && mark?.move.source === move.source ? mark : undefined;
+  }
+
+  #requireSettled({ guest }: Move): void {
+    const { node, marks } = this.#parts;
+    if (marks.get(guest) !== undefined)
+      throw new QuorateError("Locked", `an earlier migration of Guest "${guest}" is not settled on ${node} yet`);
+  }
+
+  #givenUp(move: Move): QuorateError {
+    const { node, records } = this.#parts;
+    const why = records.hindrance(move) ?? "see its agent's log";
+    return new QuorateError("Aborted", `${node} has given up the migration of Guest "${move.guest}": ${why}`);
+  }
+}

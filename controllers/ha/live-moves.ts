@@ -1,0 +1,128 @@
+/** What the agents report of live migrations, for the step and for Migrations. Pure. */
+import {
+  type Guest,
+  isSameMove,
+  type Migration,
+  type MigrationStatus,
+  MOVES_ANNOTATION,
+  type MoveReport,
+  type MoveReports,
+  nodeOfLease,
+  parseMoves,
+} from "../../crds/index.ts";
+import { type Lease, leaseHolder } from "../../kube/index.ts";
+import { type ClusterObjects, leaseOf } from "./objects.ts";
+import type { GuestView, NodeView } from "./step/index.ts";
+
+type Objects = Pick<ClusterObjects, "guests" | "leases">;
+
+interface Report extends MoveReport {
+  readonly guest: string;
+  readonly node: string;
+  /** The node's agent holds the Lease. */
+  readonly isHeld: boolean;
+}
+
+const parsed = new WeakMap<Lease, MoveReports | undefined>();
+
+/** Undefined: the agent is of a release without live migration. */
+function movesIn(lease: Lease | undefined): MoveReports | undefined {
+  if (lease === undefined) return undefined;
+  if (!parsed.has(lease) || !Object.isFrozen(lease))
+    parsed.set(lease, parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]));
+  return parsed.get(lease);
+}
+
+/** However old the Leases are, and whoever holds them: a handover stays true. */
+export function reportsIn(leases: readonly Lease[]): Report[] {
+  return leases.flatMap((lease) => {
+    const node = nodeOfLease(lease.metadata.name) ?? "";
+    const isHeld = leaseHolder(lease).startsWith(`${node}/`);
+    return [...(movesIn(lease) ?? [])].map(([guest, report]) => ({ ...report, guest, node, isHeld }));
+  });
+}
+
+/** The live migrations of a cluster at one moment. */
+export class LiveMoves {
+  readonly #objects: Objects;
+  /** By guest. */
+  readonly #reports: ReadonlyMap<string, readonly Report[]>;
+
+  constructor(objects: Objects) {
+    this.#objects = objects;
+    const open = reportsIn(objects.leases).filter(({ phase }) => phase !== "Ended");
+    this.#reports = Map.groupBy(open, ({ guest }) => guest);
+  }
+
+  /** The node's process of the guest does not run yet, or will never run again. */
+  standsStill(guest: string, node: string): boolean {
+    const report = this.#reports.get(guest)?.find((each) => each.node === node);
+    if (report === undefined) return false;
+    return report.source === node ? this.#isHandedOver(report) || this.#isPast(report) : report.phase !== "Resumed";
+  }
+
+  /** @param runsOn the nodes on which it runs */
+  ofGuest({ metadata, status }: Guest, runsOn: readonly string[] = []): Pick<GuestView, "arrival" | "incomingOn"> {
+    const reports = this.#reports.get(metadata.name);
+    if (reports === undefined) return {};
+    const waiting = reports.filter(({ phase, isHeld }) => isHeld && (phase === "Incoming" || phase === "Complete"));
+    const incoming = waiting.length > 0 && { incomingOn: waiting.map(({ node }) => node) };
+    // Only the node that has a guest can give it away.
+    const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
+    const isNews = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
+    // A Lease from a backup may tell of a handover that is long over.
+    if (!isNews || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
+    const { source, target, run } = sent;
+    return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
+  }
+
+  ofNode(node: string): Pick<NodeView, "leftByMoves" | "withoutLiveMoves"> {
+    if (movesIn(leaseOf(node, this.#objects.leases)) === undefined) return { withoutLiveMoves: true };
+    const left = [...this.#reports.values()].flat().filter((report) => report.node === node && this.#isLeft(report));
+    return left.length === 0 ? {} : { leftByMoves: left.map(({ guest }) => guest) };
+  }
+
+  /** If the reporter's host is gone by a proof of time, the guest does not run there. */
+  #isLeft(report: Report): boolean {
+    const { node, source, armed } = report;
+    if (node === source) return this.#isPast(report);
+    const isGivenUp = movesIn(leaseOf(source, this.#objects.leases)) !== undefined && !this.#at(source, report);
+    return armed === true || (isGivenUp && report.phase !== "Resumed");
+  }
+
+  #isHandedOver(sent: Report): boolean {
+    return sent.phase === "HandedOver" || this.#at(sent.target, sent)?.phase === "Resumed";
+  }
+
+  /** The Guest has its run, or a later one. */
+  #isPast({ guest, run }: Report): boolean {
+    const { status } = this.#objects.guests.find(({ metadata }) => metadata.name === guest) ?? {};
+    return (status?.run?.number ?? 0) >= run;
+  }
+
+  /** What a node says of the same attempt. */
+  #at(node: string, report: Report): Report | undefined {
+    return this.#reports.get(report.guest)?.find((other) => other.node === node && isSameMove(other, report));
+  }
+}
+
+export function insistsOnLive({ spec }: Migration): boolean {
+  return spec.mode === "Live" && spec.onLiveUnavailable !== "Relocate";
+}
+
+type Figures = Pick<MigrationStatus, "phase" | "progress" | "downtimeMilliseconds">;
+
+/** The figures of the source's report. Those that were shown stay when the report goes. */
+export function figuresOf(report: MoveReport | undefined, before: MigrationStatus | undefined): Figures {
+  const { phase, bytes, total = 0, bytesPerSecond } = report ?? {};
+  const downtimeMilliseconds = report?.downtimeMilliseconds ?? before?.downtimeMilliseconds;
+  const etaSeconds = Math.ceil(Math.max(0, total - (bytes ?? 0)) / (bytesPerSecond ?? 1));
+  const rate = bytesPerSecond ? { bytesPerSecond, etaSeconds } : {};
+  const progress = bytes === undefined ? before?.progress : { bytes, total, ...rate };
+  const isShown = phase === "Preparing" || phase === "Disks" || phase === "Memory" || phase === "Switchover";
+  return {
+    ...((isShown || phase === "HandedOver") && { phase }),
+    ...(progress && { progress }),
+    ...(downtimeMilliseconds !== undefined && { downtimeMilliseconds }),
+  };
+}

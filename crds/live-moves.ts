@@ -1,0 +1,65 @@
+/** What the two agents of a live migration report in their Leases. See docs/internals/fencing-protocol.md. */
+
+/** `MoveReports` as JSON. An agent that does not write it takes no part in live migrations. */
+export const MOVES_ANNOTATION = "quorate.dev/moves";
+
+/** `HandedOver` is the point of no return. `Ended` only carries the figures of a migration that is over. */
+const OF_SOURCE = ["Preparing", "Disks", "Memory", "Switchover", "HandedOver", "Ended"] as const;
+/** `Incoming`: it receives. `Complete`: it has everything, and waits for the source's verdict. In both, the process does not run. */
+const OF_TARGET = ["Incoming", "Complete", "Resumed"] as const;
+
+export type SourcePhase = (typeof OF_SOURCE)[number];
+
+export interface MoveFigures {
+  readonly bytes?: number;
+  readonly total?: number;
+  readonly bytesPerSecond?: number;
+  readonly downtimeMilliseconds?: number;
+}
+
+export interface MoveReport extends MoveFigures {
+  readonly phase: SourcePhase | (typeof OF_TARGET)[number];
+  /** Of the command. */
+  readonly uid: string;
+  /** The run that begins on the target. With `uid`, it identifies the attempt. */
+  readonly run: number;
+  readonly source: string;
+  readonly target: string;
+  readonly guestUid: string;
+  /** Of a target: its watchdog is armed, and stays so while the guest has a process there. */
+  readonly armed?: boolean;
+}
+
+/** By guest. */
+export type MoveReports = ReadonlyMap<string, MoveReport>;
+
+export function isSameMove(
+  a: Pick<MoveReport, "uid" | "run">,
+  b: Pick<MoveReport, "uid" | "run"> | undefined,
+): boolean {
+  return a.uid === b?.uid && a.run === b.run;
+}
+
+export function formatMoves(reports: MoveReports): string {
+  return JSON.stringify(Object.fromEntries([...reports].sort(([a], [b]) => (a < b ? -1 : 1))));
+}
+
+/** @returns undefined without a valid report */
+export function parseMoves(annotation: string | undefined): MoveReports | undefined {
+  if (annotation === undefined) return undefined;
+  try {
+    const entries = Object.entries(JSON.parse(annotation) as Record<string, MoveReport>);
+    return entries.every(([, report]) => isReport(report)) ? new Map(entries) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isReport(report: MoveReport): boolean {
+  const { run, bytes = 0, total = 0, bytesPerSecond = 0, downtimeMilliseconds = 0 } = report;
+  return (
+    [...OF_SOURCE, ...OF_TARGET].includes(report.phase) &&
+    [report.uid, report.source, report.target, report.guestUid].every((text) => typeof text === "string") &&
+    [run, bytes, total, bytesPerSecond, downtimeMilliseconds].every((n) => Number.isSafeInteger(n) && n >= 0)
+  );
+}
