@@ -42,11 +42,13 @@ const COMMANDS: Readonly<Record<string, Command>> = {
         guestName: service(op),
         targetNodeName: String(op.target),
         mode: op.mode === "restart" ? "Relocate" : "Live",
-        onLiveUnavailable: "Relocate",
+        onLiveUnavailable: op.only_live === true ? "Fail" : "Relocate",
         ttlSecondsAfterFinished: 60,
       },
     });
   },
+  /** Cancels the last one. */
+  "migration.delete": (_op, world) => remove(world, MIGRATIONS, `move-${world.moves}`),
   "service.stop": (op, world) =>
     change(world, HA_RESOURCES, service(op), {
       spec: { state: "Stopped", stopTimeoutSeconds: Number(op.timeout ?? 0) },

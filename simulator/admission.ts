@@ -1,5 +1,5 @@
 /** The admission policies of the chart (`crds/admission/`), as far as scenarios need them. */
-import { GUESTS, type Guest, nodeOfLease } from "../crds/index.ts";
+import { agentManager, GUESTS, type Guest, HA_RESOURCES, nodeOfLease } from "../crds/index.ts";
 import { ForbiddenError, type KubeObject, LEASES, type Lease, leaseEpoch, NAMESPACES } from "../kube/index.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 
@@ -22,6 +22,10 @@ export function admit(api: MemoryApi, write: StoreWrite): void {
     refuse(
       `status.nodeName and status.vmid of guest "${after.metadata.name}" are written by the controllers of Quorate only`,
     );
+  const owner = (before as Guest).status?.nodeName;
+  const isOwned = type.plural === GUESTS.plural || type.plural === HA_RESOURCES.plural;
+  if (isOwned && manager.startsWith("quorate-agent") && manager !== agentManager(owner ?? ""))
+    refuse(`${manager} may not write the status of "${after.metadata.name}", which belongs to ${owner ?? "no node"}`);
   // quorate-lease-epoch
   const isNodeLease = type.plural === LEASES.plural && nodeOfLease(after.metadata.name) !== undefined;
   if (isNodeLease && leaseEpoch(after as Lease) < leaseEpoch(before as Lease))

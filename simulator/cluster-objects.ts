@@ -87,7 +87,7 @@ export function declaredService(scenario: Scenario, id: string, service: Scenari
     ...(strategy && { runStrategy: strategy === "Always" && service.want !== "started" ? "Halted" : strategy }),
     startDelaySeconds: 0,
     resources: { cpu, memory: `${memory}` },
-    service: { unit: `${id}.service` },
+    ...(service.machine ? { machine: { driver: "QEMU", agent: "Disabled" } } : { service: { unit: `${id}.service` } }),
     ...(service.volumes > 0 && { volumes: volumeSpecs(service) }),
   };
   const labels = labelsBy(scenario.rules, (rule) => ((rule.guests as string[]).includes(id) ? "yes" : undefined));

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFECTS } from "./defects.ts";
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
+import { LIVE_DEFECTS } from "./live/defects.ts";
 import { type Op, parseScenario } from "./scenario.ts";
 import { simulate } from "./testing/thread.ts";
 
@@ -169,8 +170,8 @@ const HISTORIES: Readonly<Record<string, Shown>> = {
 };
 
 for (const [name, { summary }] of Object.entries(DEFECTS)) {
-  // Their histories are in disks/disks.test.ts.
-  if (name in DATA_DEFECTS) continue;
+  // Their histories are in disks/disks.test.ts and live/live.test.ts.
+  if (name in DATA_DEFECTS || name in LIVE_DEFECTS) continue;
   test(`${summary}: seen when it is planted, and only then`, async () => {
     const shown = HISTORIES[name];
     assert.ok(shown, `no history shows ${name}`);

@@ -7,6 +7,7 @@ import { type KubeObject, LEASES, type Lease, leaseHolder, type ResourceType } f
 import { QuorateError } from "../lib/errors.ts";
 import { type Change, changed, withReport } from "./defect-objects.ts";
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
+import { LIVE_DEFECTS } from "./live/defects.ts";
 import { RESTORED_DEFECTS } from "./safety-defects.ts";
 import { type Seams, through } from "./seams.ts";
 import type { Defect, Stage } from "./stage.ts";
@@ -125,6 +126,7 @@ export const DEFECTS: Readonly<Record<string, Defect>> = {
   },
   ...RESTORED_DEFECTS,
   ...DATA_DEFECTS,
+  ...LIVE_DEFECTS,
 };
 
 const NONE: Defect = { summary: "nothing is broken", plant: () => ({}) };

@@ -4,9 +4,13 @@
  */
 import { type FailureModel, failureModel, type Scenario } from "./scenario.ts";
 
+const NONE: ReadonlyMap<string, number> = new Map();
+
 export class Guests {
   /** By node: guests, with when they were started. */
   readonly #running = new Map<string, Map<string, number>>();
+  /** By node: processes that stand still in a live migration, with when they were started. */
+  readonly #held = new Map<string, Map<string, number>>();
   readonly #models = new Map<string, FailureModel>();
   readonly #failedStarts = new Map<string, number>();
   readonly #failedMoves = new Map<string, number>();
@@ -58,6 +62,52 @@ export class Guests {
   lose(node: string): void {
     for (const id of this.#running.get(node)?.keys() ?? []) this.#count(id, -1);
     this.#running.delete(node);
+    this.#held.delete(node);
+  }
+
+  /** Guests whose process on the node stands still. */
+  heldOn(node: string): ReadonlyMap<string, number> {
+    return this.#held.get(node) ?? NONE;
+  }
+
+  isHeld(id: string, node: string): boolean {
+    return this.heldOn(node).has(id);
+  }
+
+  /** Starts a process that waits for the guest's memory. */
+  await(id: string, node: string, since = this.#now()): void {
+    this.#held.set(node, new Map(this.heldOn(node)).set(id, since));
+  }
+
+  /** @returns false if it does not run there */
+  pause(id: string, node: string): boolean {
+    const since = this.startedAt(id, node);
+    if (since === undefined) return false;
+    this.setRunning(id, node, false);
+    this.await(id, node, since);
+    return true;
+  }
+
+  /** @returns false if no process of it stands still there */
+  resume(id: string, node: string): boolean {
+    const since = this.heldOn(node).get(id);
+    if (since === undefined) return false;
+    this.dismiss(id, node);
+    this.#panicked.delete(`${id}@${node}`);
+    this.setRunning(id, node, true);
+    this.#running.get(node)?.set(id, since);
+    return true;
+  }
+
+  /** Ends a process that stands still. */
+  dismiss(id: string, node: string): void {
+    this.#held.get(node)?.delete(id);
+  }
+
+  /** The node fails the check before a live migration. */
+  isUnfit(id: string, node: string): boolean {
+    const { not_live: isUnfit = false, only_on_node: only = node } = this.#model(id);
+    return isUnfit && only === node;
   }
 
   #count(id: string, change: 1 | -1): void {

@@ -76,6 +76,8 @@ const HARMLESS = new Set([
   "arm",
   "service.want",
   "service.move",
+  "migration.at",
+  "migration.delete",
   "service.stop",
   "service.add",
   "service.delete",

@@ -18,6 +18,8 @@ export interface FailureModel {
   readonly start_hangs?: boolean;
   /** Its kernel panics so many seconds after each start (own scenarios). */
   readonly panics_after?: number;
+  /** No target passes the check before a live migration (own scenarios). */
+  readonly not_live?: boolean;
 }
 
 /** The settings of a ReplicationJob, or with `count` of a ReplicationPolicy. */
@@ -41,6 +43,8 @@ export interface ScenarioService {
   readonly priority: number;
   readonly lock?: string;
   readonly failure_model?: FailureModel;
+  /** It is a machine, which moves live. Its name must be a DNS label then. Otherwise it is a service. */
+  readonly machine?: true;
   /** How many local disks it has [0]. Its name must end with its vmid then. */
   readonly volumes: number;
   /** Seconds between two records on them [1]. */
@@ -245,6 +249,7 @@ export function parseService(service: Json): ScenarioService {
     max_relocate: number(service.max_relocate, 1),
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",
     priority: number(service.priority, 0),
+    ...(service.machine === true && { machine: true }),
     volumes: number(service.volumes, 0),
     writes_every: number(service.writes_every, 1),
     jobs: mapValues(object(service.jobs), (job) => job),

@@ -4,6 +4,8 @@
  */
 import { DATA_DEFECTS } from "./disks/data-defects.ts";
 import { randomDiskWorld } from "./disks/random-disks.ts";
+import { LIVE_DEFECTS } from "./live/defects.ts";
+import { randomLiveWorld } from "./live/random-moves.ts";
 import { Random } from "./random.ts";
 import { isFault, randomWorld, scenarioFile, scenarioOf, type World } from "./random-world.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";
@@ -68,7 +70,10 @@ export async function search({
   }
 }
 
+/** Of the worlds with disks, every third has machines, which move live. */
 export function worldOf(seed: number, index: number, defect?: string, disks = false): World {
+  const isLive = Object.hasOwn(LIVE_DEFECTS, defect ?? "") || (disks && defect === undefined && index % 3 === 2);
+  if (isLive) return randomLiveWorld(new Random(seed, index), defect);
   const hasDisks = disks || Object.hasOwn(DATA_DEFECTS, defect ?? "");
   return (hasDisks ? randomDiskWorld : randomWorld)(new Random(seed, index), defect);
 }

@@ -4,7 +4,7 @@
  *
  * It checks the invariants (invariants.ts) and records each failure as an event of class `violation`.
  */
-import { CLUSTERS, GUESTS } from "../crds/index.ts";
+import { CLUSTERS, GUESTS, MIGRATIONS, type Migration } from "../crds/index.ts";
 import type { KubeApi } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { administer } from "./administration.ts";
@@ -123,6 +123,8 @@ export class World implements Stage {
     });
     this.#dataRules = new DataRules(this, (...violation) => this.#invariants.violated(...violation));
     this.disks.observer = this.#dataRules;
+    this.disks.migrations.inject = (op, afterMs, isOff) =>
+      afterMs === undefined ? this.#inject(op) : this.time.after(afterMs, () => isOff?.() || this.#inject(op));
     this.#lateFence = new LateFence(this);
     this.#needlessReset = new NeedlessReset(this);
     this.seams = defectNamed(scenario.defect).plant(this);
@@ -246,6 +248,7 @@ export class World implements Stage {
     this.env("inject", { class: "input", cmd: op });
     this.#invariants.injected(op);
     this.#lateFence.injected();
+    if (this.disks.migrations.operate(op)) return;
     if (!administer(op, this) && !mishap(op, this) && !operateOnDisks(op, this)) befall(op, this);
     this.#dataRules.look();
   }
@@ -261,6 +264,9 @@ export class World implements Stage {
     if (fought !== undefined) this.#endInLivelock(fought);
     this.#invariants.written(write);
     this.#dataRules.written(write);
+    const [was, is] = [write.before, write.after] as (Migration | undefined)[];
+    if (write.type.plural === MIGRATIONS.plural && is?.status?.completionTime && !was?.status?.completionTime)
+      this.env("migration.end", { subject: is.spec.guestName, ...is.status });
     const crash = this.crashAfter;
     if (crash === undefined || crmWriteOf(write) !== (crash.effect as CrmWriteName)) return;
     this.crashAfter = undefined;

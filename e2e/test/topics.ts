@@ -47,11 +47,15 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   model: {
     about: "the fencing model, with many faults",
-    also: ["e2e/test/fencing.model.test.ts", "e2e/test/lifecycle.model.test.ts"],
+    also: ["e2e/test/fencing.model.test.ts", "e2e/test/lifecycle.model.test.ts", "e2e/test/live-move.model.test.ts"],
   },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",
     also: ["simulator/scenarios.test.ts", "simulator/search.test.ts", "simulator/disks/disks.test.ts"],
+  },
+  "live-simulated": {
+    about: "each fault at each step of a live migration, in virtual time",
+    also: ["simulator/live/live.test.ts"],
   },
   planted: {
     about: "the random search finds each planted loss of data (SEED=n for other worlds)",

@@ -5,6 +5,7 @@
  * - data.not-newest: a guest started without records that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
  * - data.move-loses: a Migration succeeded, and its target lacks the last records.
+ * - data.resumed-without: a live migration resumed a guest on disks that lack some of its records.
  * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
  * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
  * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
@@ -106,6 +107,13 @@ export class DataRules implements DiskObserver {
       this.#violated("data.too-old", name, { ...shown, lostMs });
     const startedAt = this.#world.time.now;
     this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, lostMs));
+  }
+
+  resumes({ name, volumes, newest }: Writer, node: string): void {
+    const { content } = this.#world.disks.pool(node).startable(volumes) ?? {};
+    const shown = { node, record: numberOf(content), newest: numberOf(newest) };
+    this.#world.env("data.resume", { subject: name, ...shown });
+    if (content !== newest) this.#violated("data.resumed-without", name, shown);
   }
 
   stopped(guest: Writer, node: string): void {

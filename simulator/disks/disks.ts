@@ -1,5 +1,6 @@
 import type { VolumeId } from "../../agent/storage/index.ts";
 import type { Guests } from "../guests.ts";
+import { Migrations } from "../live/migrations.ts";
 import type { Scenario } from "../scenario.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { volumeIds } from "./objects.ts";
@@ -20,6 +21,8 @@ export interface Writer {
 export interface DiskObserver {
   /** It has opened its disks there, and has not written yet. */
   starts(guest: Writer, node: string): void;
+  /** A live migration lets it go on there. It has not written yet. */
+  resumes(guest: Writer, node: string): void;
   /** Its agent has stopped it. */
   stopped(guest: Writer, node: string): void;
   /** It runs there, but not with disks of its own that show one moment. */
@@ -42,6 +45,7 @@ export interface DisksParts {
 export class Disks {
   readonly writers = new Map<string, Writer>();
   readonly transfers: Transfers;
+  readonly migrations = new Migrations();
   observer: DiskObserver | undefined;
   readonly #parts: DisksParts;
   readonly #pools = new Map<string, Pool>();
@@ -90,6 +94,7 @@ export class Disks {
     if (state === "Missing" || isEmpty) {
       this.observer?.loses(pool);
       for (const name of guests.runningOn(node)) if (this.writers.has(name)) guests.panic(name, node);
+      for (const name of guests.heldOn(node).keys()) if (this.writers.has(name)) guests.dismiss(name, node);
     }
     if (isEmpty) for (const held of [pool.volumes, pool.branches]) held.clear();
     pool.state = state;
@@ -116,6 +121,13 @@ export class Disks {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
     this.observer?.starts(guest, node);
+    this.#write(guest, node);
+  }
+
+  resumed(name: string, node: string): void {
+    const guest = this.writers.get(name);
+    if (guest === undefined) return;
+    this.observer?.resumes(guest, node);
     this.#write(guest, node);
   }
 

@@ -33,6 +33,8 @@ export interface Volume {
   tookOverAt?: number | undefined;
   stamp?: Stamp | undefined;
   content: Content;
+  /** Of a copy: what a live migration has written beside it. */
+  incoming?: { readonly content: Content } | undefined;
   /** The oldest first. */
   snapshots: StoredSnapshot[];
 }
@@ -103,6 +105,6 @@ export class Pool {
   }
 }
 
-export function contentsOf({ content, snapshots }: Volume): Content[] {
-  return [content, ...snapshots.map((snapshot) => snapshot.content)];
+export function contentsOf({ content, incoming, snapshots }: Volume): Content[] {
+  return [content, incoming?.content, ...snapshots.map((snapshot) => snapshot.content)];
 }

@@ -14,6 +14,7 @@ import type { Disks } from "../disks/disks.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
 import { PoolAccess } from "../disks/pool-access.ts";
 import type { Guests } from "../guests.ts";
+import { MemoryMechanics } from "../live/mechanics.ts";
 import type { Process } from "../process.ts";
 import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
@@ -55,7 +56,10 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
     {
       ...options,
       storageDrivers: { ZFS: () => storage },
-      guestDrivers: [new GuestUnits({ ...simulated, node, namespace })],
+      guestDrivers: (["Service", "QEMU"] as const).map(
+        (name) => new GuestUnits({ ...simulated, node, namespace }, name),
+      ),
+      mechanics: (given) => new MemoryMechanics(given, simulated, access),
       replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
     },
     host,

@@ -2,6 +2,7 @@ import {
   type GuestDriver,
   type GuestProcess,
   type GuestStatus,
+  guestProcess,
   type StartOptions,
   type Suspects,
   serviceProcess,
@@ -32,20 +33,22 @@ export interface GuestUnitsParts {
   readonly onStarted: (guest: string) => void;
 }
 
-/** The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. */
+/** The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. The driver of services lists them all. */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
-  readonly name = "Service";
+  readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;
   readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };
 
-  constructor(parts: GuestUnitsParts) {
+  constructor(parts: GuestUnitsParts, name: "Service" | "QEMU") {
+    this.name = name;
     this.#parts = parts;
   }
 
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
     const { guests: all, node, agent } = this.#parts;
     return guests.map(({ name }) => {
+      if (all.isHeld(name, node)) return { state: "Paused" };
       const since = all.startedAt(name, node);
       if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
       const startedAt = rfc3339(agent.wallMs() - (agent.time.now - since));
@@ -55,7 +58,7 @@ export class GuestUnits implements GuestDriver {
 
   async start({ name }: GuestProcess, { launch }: StartOptions): Promise<void> {
     // It records where the newest data are.
-    if (this.#parts.disks.writers.has(name)) await launch?.();
+    if (this.name === "QEMU" || this.#parts.disks.writers.has(name)) await launch?.();
     return this.#told(this.#start(name));
   }
 
@@ -80,6 +83,7 @@ export class GuestUnits implements GuestDriver {
 
   async #stop(name: string): Promise<void> {
     const { guests, disks, node, machine } = this.#parts;
+    guests.dismiss(name, node);
     if (!guests.runsOn(name, node)) return;
     await machine.sleep(STOP_MS);
     if (!guests.runsOn(name, node)) return;
@@ -100,11 +104,14 @@ export class GuestUnits implements GuestDriver {
   }
 
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
+    if (this.name === "QEMU") return { ask: [], nameless: [] };
     const running = this.#running();
     const ask: GuestProcess[] = [];
-    for (const { metadata, spec, status } of guests)
-      if (spec.service !== undefined && (status?.nodeName === node || running.has(metadata.name)))
-        ask.push(serviceProcess({ namespace, name: metadata.name }, spec.service.unit));
+    for (const guest of guests) {
+      const isSuspect = guest.status?.nodeName === node || running.has(guest.metadata.name);
+      const process = isSuspect ? guestProcess(guest, namespace) : undefined;
+      if (process !== undefined) ask.push(process);
+    }
     if (running.size === 0) return { ask, nameless: [] };
     const known = new Set(guests.map(({ metadata }) => metadata.name));
     return { ask, nameless: [...running].filter((name) => !known.has(name)) };
@@ -112,10 +119,13 @@ export class GuestUnits implements GuestDriver {
 
   async running(): Promise<GuestProcess[]> {
     const { namespace } = this.#parts;
-    return [...this.#running()].map((name) => serviceProcess({ namespace, name }, `${name}.service`));
+    return [...(this.name === "QEMU" ? [] : this.#running())].map((name) =>
+      serviceProcess({ namespace, name }, `${name}.service`),
+    );
   }
 
   #running(): ReadonlySet<string> {
-    return this.#parts.guests.runningOn(this.#parts.node);
+    const { guests, node } = this.#parts;
+    return new Set([...guests.runningOn(node), ...guests.heldOn(node).keys()]);
   }
 }

@@ -1,0 +1,40 @@
+/** Each disables one rule of a live migration. */
+import { MOVES_ANNOTATION } from "../../crds/index.ts";
+import { LEASES } from "../../kube/index.ts";
+import { changed } from "../defect-objects.ts";
+import { type Seams, through } from "../seams.ts";
+import type { Defect } from "../stage.ts";
+
+/** What reaches the disk of a host in place of a mark. */
+function marksAs(change: (text: string) => string): Seams {
+  return {
+    host: (host) =>
+      new Proxy(host, {
+        get: (target, name) =>
+          name === "writeFileAtomic"
+            ? (path: string, data: string, how: never) =>
+                target.writeFileAtomic(path, path.includes("/moves/") ? change(data) : data, how)
+            : (Reflect.get(target, name)?.bind?.(target) ?? Reflect.get(target, name)),
+      }),
+  };
+}
+
+export const LIVE_DEFECTS: Readonly<Record<string, Defect>> = {
+  "handover-not-durable": {
+    summary: "the source of a live migration keeps its point of no return only in memory",
+    plant: () => marksAs((text) => text.replace("HandedOver", "Sending")),
+  },
+  "complete-not-durable": {
+    summary: "the target of a live migration forgets that it has everything",
+    plant: () => marksAs((text) => text.replace("Complete", "Incoming")),
+  },
+  "handover-not-recorded": {
+    summary: "the CRM does not hear of a handover",
+    plant: () => {
+      const see = changed(LEASES, ({ metadata }) => ({
+        metadata: { ...metadata, annotations: { ...metadata.annotations, [MOVES_ANNOTATION]: "{}" } },
+      }));
+      return { controllers: (client) => through(client, { see }) };
+    },
+  },
+};

@@ -1,0 +1,146 @@
+/** Live migrations with the shipped agents and controllers, and with disks. The long form has each fault at each step. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { simulate, untilViolation } from "../testing/thread.ts";
+import { LIVE_DEFECTS } from "./defects.ts";
+import { liveFaults } from "./faults.ts";
+import { STEPS } from "./migrations.ts";
+
+const service = "m101";
+const FAULTS = liveFaults(service);
+const move = (target, more = {}) => ({ op: "service.move", service, target, mode: "live", ...more });
+const WITHOUT_HA = { run_strategy: "Always" };
+
+function play(steps, { until, guest = {}, setup = {}, defect = undefined, settles = false }) {
+  const node = { power: true, network: true };
+  const machine = { node: "node1", want: "started", machine: true, volumes: 2, jobs: { node3: { schedule: "daily" } } };
+  return (defect === undefined ? simulate : untilViolation)(
+    parseScenario({
+      ...{ name: "live", timings: "quorate", cluster: { transfer_network: true }, defect },
+      setup: {
+        nodes: { node1: node, node2: node, node3: node },
+        services: { [service]: { ...machine, ...guest } },
+        ...setup,
+      },
+      steps: Object.values(steps).map((ops) => [ops].flat()),
+      step_times: Object.keys(steps).map(Number),
+      ...{ end_time: until, ...(settles && { settled_at: until }) },
+    }),
+  );
+}
+
+const of = (events, kind) => events.filter((event) => event.kind === kind);
+const violations = (events) => events.filter((event) => event.class === "violation");
+const final = (events) => of(events, "final")[0];
+const places = (events) => of(events, "data.resume").map(({ node }) => node);
+const ended = (events) => of(events, "migration.end");
+
+/** The fault strikes at the step. Afterwards the guest is restarted, which shows that nothing of the migration is left in the way. */
+function withFault(name, step, more = {}) {
+  const { seconds = 0 } = FAULTS[name];
+  const rest = 60 + seconds;
+  const steps = {
+    14: { op: "store.backup" },
+    15: [{ op: "migration.at", step, ...FAULTS[name] }, move("node2")],
+    [rest]: { op: "guest.request", service, action: "Restart" },
+  };
+  return play(steps, { until: rest + 150, settles: true, ...more });
+}
+
+async function survives(name, step, guest) {
+  const events = await withFault(name, step, { guest });
+  assert.deepEqual(violations(events), []);
+  const [, struck] = of(events, "inject").filter(
+    ({ cmd }) => cmd.op === FAULTS[name].ops[0].op || cmd.op === "service.move",
+  );
+  assert.ok(struck, "the fault has struck");
+  const restartAt = of(events, "inject").find(({ cmd }) => cmd.op === "guest.request").t;
+  const starts = of(events, "data.start").slice(1);
+  assert.ok(starts.at(-1)?.t > restartAt, "it can be restarted");
+  if (!FAULTS[name].boots) assert.equal(starts.length, 1, "it has not booted in between");
+  assert.equal(final(events).running_on, final(events).node);
+  // From the pause on, either end has all records. Only a guest that has run on a host that is lost can lose some.
+  const isPaused = STEPS.indexOf(step) > STEPS.indexOf("complete") && step !== "leave";
+  if (isPaused && /^the \w+ (loses power|is reset)/.test(name))
+    for (const start of starts) assert.equal(start.record, start.newest);
+}
+
+test("a machine moves live for a Migration, for maintenance and back, and never boots again", async () => {
+  const maintenance = (enable) => ({ op: "maintenance", node: "node2", enable });
+  const events = await play({ 15: move("node2"), 27: maintenance(true), 42: maintenance(false) }, { until: 60 });
+  assert.deepEqual(violations(events), []);
+  assert.equal(of(events, "data.start").length, 1);
+  assert.deepEqual([places(events).length, places(events)[0], places(events)[2]], [3, "node2", "node2"]);
+  assert.deepEqual([final(events).running_on, final(events).state, final(events).branches], ["node2", "Started", 0]);
+  const [{ state, mode, progress, downtimeMilliseconds }] = ended(events);
+  assert.deepEqual([state, mode, progress.bytes], ["Succeeded", "Live", 3 * 2 ** 20]);
+  assert.ok(downtimeMilliseconds > 0);
+});
+
+test("a machine that cannot move live says why, and is restarted only where that is allowed", async () => {
+  const guest = { failure_model: { start_failures: 0, move_failures: 0, cannot_stop: false, not_live: true } };
+  const events = await play({ 15: move("node2", { only_live: true }), 20: move("node2") }, { until: 35, guest });
+  assert.deepEqual(violations(events), []);
+  const [refused, relocated] = ended(events);
+  assert.deepEqual([refused.state, refused.conditions[0].reason], ["Failed", "LiveUnavailable"]);
+  assert.match(refused.conditions[0].message, /cannot move live to node2: it has 0 MiB of free memory.* left alone/);
+  assert.deepEqual([relocated.state, relocated.mode], ["Succeeded", "Relocate"]);
+  assert.match(relocated.conditions.find(({ type }) => type === "Live").message, /free memory/);
+  assert.deepEqual(
+    of(events, "data.start").map(({ node }) => node),
+    ["node1", "node2"],
+  );
+});
+
+const PLANTED = {
+  "handover-not-durable": ["the source's agent dies", "leave", /^(guest\.runs-twice|data\.resumed-without)/],
+  "complete-not-durable": ["the target's agent restarts without the API server", "handOver", /^data\./],
+  "handover-not-recorded": ["the source loses power", "completed", /^data\./],
+};
+
+for (const defect of Object.keys(LIVE_DEFECTS)) {
+  const [name, step, by] = PLANTED[defect];
+  if (!LONG && defect !== "handover-not-durable") continue;
+  test(`the planted defect ${defect} is found when ${name} at ${step}`, async () => {
+    assert.match(violations(await withFault(name, step, { defect }))[0]?.kind ?? "nothing", by);
+  });
+}
+
+if (LONG) {
+  const preferred = { groups: { g: { nodes: { node1: 2, node2: 1 } } } };
+  const away = { 15: { op: "node.reboot", node: "node1" } };
+  for (const [name, steps, more] of [
+    [
+      "a shutdown under the policy Migrate, and the failback",
+      away,
+      { guest: { group: "g" }, setup: { ...preferred, policy: { on_shutdown: "migrate" } } },
+    ],
+    ["a shutdown without HA", away, { guest: WITHOUT_HA, setup: { policy: { on_shutdown: "migrate" } } }],
+    [
+      "Migrations of a machine without volumes",
+      { 15: move("node2"), 30: move("node1") },
+      { guest: { volumes: 0, jobs: {} } },
+    ],
+  ])
+    test(`a machine moves live for ${name}`, async () => {
+      const events = await play(steps, { until: 90, ...more });
+      assert.deepEqual(violations(events), []);
+      assert.equal(of(events, "start.ok").length, 1);
+      assert.deepEqual(
+        of(events, "move.ok").map(({ mode }) => mode),
+        ["live", "live"],
+      );
+      assert.equal(final(events).running_on, "node1");
+    });
+
+  for (const name of Object.keys(FAULTS))
+    for (const step of STEPS) {
+      test(`under HA, ${name} at ${step}`, () => survives(name, step, {}));
+      if (["memory", "completed", "handOver", "leave"].includes(step))
+        test(`without HA, ${name} at ${step}`, () => survives(name, step, WITHOUT_HA));
+    }
+} else
+  test("the source loses power just before its point of no return", () =>
+    survives("the source loses power", "completed", {}));

@@ -1,0 +1,226 @@
+/** The mechanics of a live migration on a simulated host. The replication run is the shipped one; QEMU and the channels are simulated. */
+import type {
+  HostMechanics,
+  Mechanics,
+  Move,
+  Needs,
+  Offer,
+  Request,
+  SendOptions,
+} from "../../agent/migration/index.ts";
+import { type Stamp, stampOfRun } from "../../agent/storage/index.ts";
+import type { Guest } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Volume } from "../disks/pool.ts";
+import { STORAGE } from "../disks/pool.ts";
+import type { PoolAccess } from "../disks/pool-access.ts";
+import type { SimulatedGuests } from "../host/agent-parts.ts";
+import type { Step } from "./migrations.ts";
+
+type Options = ConstructorParameters<typeof HostMechanics>[0];
+
+const HARDWARE = { qemuVersion: "7.2.0", accelerator: "KVM", cpuFeatures: [], bridges: [] };
+const REQUEST_MS = 2;
+const CONNECT_WITHIN_MS = 10_000;
+/** Memory takes this many seconds. */
+const MEMORY_ROUNDS = 3;
+const ROUND_BYTES = 2 ** 20;
+
+export class MemoryMechanics implements Mechanics {
+  readonly #options: Options;
+  readonly #world: SimulatedGuests;
+  readonly #access: PoolAccess;
+  /** All by guest, and all end with the agent. */
+  readonly #claims = new Map<string, () => void>();
+  readonly #receives = new Set<string>();
+  readonly #arrived = new Set<string>();
+
+  constructor(options: Options, world: SimulatedGuests, access: PoolAccess) {
+    this.#options = options;
+    this.#world = world;
+    this.#access = access;
+    world.disks.migrations.mechanics.set(options.node, this);
+  }
+
+  async needs(): Promise<Needs> {
+    return { ...HARDWARE, machineType: "q35", memoryBytes: 1, volumes: [] };
+  }
+
+  async offer({ metadata: { name } }: Guest): Promise<Offer> {
+    const freeMemoryBytes = this.#world.guests.isUnfit(name, this.#options.node) ? 0 : 1;
+    return { ...HARDWARE, machineTypes: ["q35"], freeMemoryBytes, freeBytes: {}, copies: [] };
+  }
+
+  async ask(request: Request, _: unknown, signal: AbortSignal): Promise<void> {
+    const { agent } = this.#world;
+    const { op, move } = request;
+    if (op !== "abort") await this.#step(op, move);
+    const peer = this.#peer(move);
+    if (peer === undefined) {
+      await agent.sleep(CONNECT_WITHIN_MS, signal);
+      throw new QuorateError("NetworkUnreachable", `node "${move.target}" cannot be reached`);
+    }
+    let answer: { error?: unknown } | undefined;
+    peer.#options.answer(move.source, structuredClone(request)).then(
+      () => (answer = {}),
+      (error: unknown) => (answer = { error: classify(error) }),
+    );
+    for (let ms = REQUEST_MS; answer === undefined || this.#peer(move) !== peer; ms = Math.min(2 * ms, 1000))
+      await agent.sleep(ms, signal);
+    if (answer.error !== undefined) throw answer.error;
+    if (op === "handOver") this.#arrived.add(move.guest);
+    if (op === "complete") await this.#step("completed", move);
+  }
+
+  async send(move: Move, guest: Guest, { signal, prepare, onProgress }: SendOptions): Promise<{ pausedAt: number }> {
+    const { node, replication } = this.#options;
+    const { agent, guests, disks } = this.#world;
+    for (;;) {
+      const release = replication.claimForMove(move.guest, move.target);
+      if (release !== undefined) this.#claims.set(move.guest, release);
+      if (release !== undefined) break;
+      await agent.sleep(250, signal);
+    }
+    await this.#step("disks", move);
+    onProgress({ phase: "Disks", bytes: 0, total: MEMORY_ROUNDS * ROUND_BYTES });
+    if (disks.writers.has(move.guest))
+      await replication.sendRunning(guest, move.target, signal, { way: {}, onBytes: () => undefined });
+    await prepare(null);
+    await this.#step("memory", move);
+    for (let round = 1; round <= MEMORY_ROUNDS; round += 1) {
+      await agent.sleep(disks.transfers.slow.get(move.target) ?? 1000, signal);
+      this.#requireStream(move);
+      onProgress({ phase: "Memory", bytes: round * ROUND_BYTES, total: MEMORY_ROUNDS * ROUND_BYTES });
+    }
+    if (!guests.pause(move.guest, node)) throw new QuorateError("GuestNotRunning", `${move.guest} has ended`);
+    const pausedAt = agent.elapsedMs();
+    onProgress({ phase: "Switchover", bytes: MEMORY_ROUNDS * ROUND_BYTES, total: MEMORY_ROUNDS * ROUND_BYTES });
+    await this.#step("paused", move);
+    this.#requireStream(move);
+    for (const { id, content } of this.#volumes(move)) disks.pool(move.target).get(id).incoming = { content };
+    return { pausedAt };
+  }
+
+  async takeBack(move: Move): Promise<void> {
+    await this.#world.agent.sleep(REQUEST_MS);
+    this.#resume(move);
+    this.#release(move);
+  }
+
+  async leave(move: Move): Promise<void> {
+    await this.#step("leave", move);
+    this.#end(move);
+    const { pool } = this.#access;
+    if (this.#arrived.delete(move.guest) && pool.state === "Available")
+      for (const volume of this.#volumes(move)) {
+        const { content, id } = volume;
+        const newest = volume.snapshots.at(-1);
+        Object.assign(volume, {
+          content: newest?.content,
+          replicaOf: [...(newest?.heldBy ?? [])][0] ?? `${id.vmid}-0`,
+        });
+        pool.world.onRemoved(pool.node, id, [content]);
+      }
+    this.#release(move);
+    await this.#options.inventory.flush();
+  }
+
+  async receive(move: Move, { status }: Guest): Promise<void> {
+    const { node, replication } = this.#options;
+    await replication.abortReceives(status?.vmid ?? 0);
+    if (this.#world.disks.writers.has(move.guest)) await this.#access.allocate();
+    if (!this.#world.disks.canOpen(move.guest, node) || this.#volumes(move).some(({ replicaOf }) => !replicaOf))
+      throw new QuorateError("StaleData", `${node} has no copy of ${move.guest}`);
+    this.#world.guests.await(move.guest, node);
+    this.#receives.add(move.guest);
+  }
+
+  async complete(move: Move): Promise<void> {
+    await this.#world.agent.sleep(REQUEST_MS);
+    if (!this.#receives.has(move.guest) || !this.#world.guests.isHeld(move.guest, this.#options.node))
+      throw new QuorateError("Aborted", `no process of ${move.guest} waits`);
+  }
+
+  async resume(move: Move, onRunning?: () => void): Promise<void> {
+    await this.#step("resume", move);
+    this.#receives.delete(move.guest);
+    await this.#keep(move, () => stampOfRun(move.run, this.#world.agent.wallMs()));
+    this.#resume(move);
+    onRunning?.();
+    await this.#options.inventory.flush();
+  }
+
+  async discard(move: Move): Promise<void> {
+    this.#end(move);
+    if (!this.#world.disks.writers.has(move.guest)) return;
+    const pool = await this.#access.change();
+    for (const volume of this.#volumes(move)) {
+      const { incoming } = volume;
+      volume.incoming = undefined;
+      pool.world.onRemoved(pool.node, volume.id, [incoming?.content]);
+    }
+  }
+
+  async salvage(move: Move, dataTime: string): Promise<void> {
+    this.#end(move);
+    await this.#keep(move, ({ snapshots }) => {
+      const last = snapshots.at(-1)?.stamp;
+      return last && { run: last.run, sequence: last.sequence + 1, dataTime };
+    });
+    await this.#options.inventory.flush();
+  }
+
+  async #keep(move: Move, stampOf: (volume: Volume) => Stamp | undefined): Promise<void> {
+    if (!this.#world.disks.writers.has(move.guest)) return;
+    await this.#access.change();
+    for (const volume of this.#volumes(move)) {
+      if (volume.incoming === undefined) continue;
+      await this.#options.storages.of(STORAGE)?.activate(volume.id, volume.guest);
+      Object.assign(volume, { content: volume.incoming.content, stamp: stampOf(volume), incoming: undefined });
+    }
+  }
+
+  #resume({ guest }: Move): void {
+    const { node } = this.#options;
+    if (this.#world.guests.resume(guest, node)) this.#world.disks.resumed(guest, node);
+  }
+
+  #end({ guest }: Move): void {
+    this.#receives.delete(guest);
+    this.#world.guests.dismiss(guest, this.#options.node);
+  }
+
+  #release({ guest }: Move): void {
+    this.#claims.get(guest)?.();
+    this.#claims.delete(guest);
+  }
+
+  #requireStream(move: Move): void {
+    const { guests, disks } = this.#world;
+    const peer = this.#peer(move);
+    const isStored = [move.source, move.target].every(
+      (node) =>
+        !disks.writers.has(move.guest) || (disks.pool(node).state === "Available" && disks.canOpen(move.guest, node)),
+    );
+    if (peer === undefined || !peer.#receives.has(move.guest) || !guests.isHeld(move.guest, move.target) || !isStored)
+      throw new QuorateError("ConnectionLost", `the stream to ${move.target} has ended`);
+  }
+
+  /** The target's agent, if it runs and is reached. */
+  #peer({ source, target }: Move): MemoryMechanics | undefined {
+    const { migrations, transfers } = this.#world.disks;
+    const peer = migrations.mechanics.get(target);
+    if (peer === undefined) return undefined;
+    return peer.#world.agent.runs && transfers.reaches(source, target) ? peer : undefined;
+  }
+
+  #volumes({ guest }: Move): Volume[] {
+    return (this.#world.disks.writers.get(guest)?.volumes ?? []).flatMap((id) => this.#access.pool.find(id) ?? []);
+  }
+
+  /** An agent that a fault kills here goes no further. */
+  async #step(step: Step, move: Move): Promise<void> {
+    this.#world.disks.migrations.reached(step, move);
+    await this.#world.agent.sleep(REQUEST_MS);
+  }
+}

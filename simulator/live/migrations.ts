@@ -1,0 +1,51 @@
+/** What the live migrations of a world share: who answers on each host, and the faults that wait for a step. */
+import type { Move } from "../../agent/migration/index.ts";
+import type { Op } from "../scenario.ts";
+import type { MemoryMechanics } from "./mechanics.ts";
+
+/**
+ * The moments of a live migration, in their order. `complete`: the guest is paused, and the target has all of it. `completed`: the target has
+ * said so. `handOver`: the source has its mark. `resume`: the target has its own. `leave`: the guest runs on the target.
+ */
+export const STEPS = [
+  "check",
+  "disks",
+  "prepare",
+  "memory",
+  "paused",
+  "complete",
+  "completed",
+  "handOver",
+  "resume",
+  "leave",
+] as const;
+export type Step = (typeof STEPS)[number];
+
+export class Migrations {
+  /** By node: those of its last agent. */
+  readonly mechanics = new Map<string, MemoryMechanics>();
+  /** Carries out an operation of a scenario after so many milliseconds, unless `isOff` by then. */
+  inject: (op: Op, afterMs?: number, isOff?: () => boolean) => void = () => undefined;
+  #waiting: Op[] = [];
+  #repairs = 0;
+
+  /** @returns false when the operation is not `migration.at` */
+  operate(op: Op): boolean {
+    if (op.op === "repair") [this.#waiting, this.#repairs] = [[], this.#repairs + 1];
+    if (op.op === "migration.at") this.#waiting.push(op);
+    return op.op === "migration.at";
+  }
+
+  /** Lets the faults strike that wait for this step. */
+  reached(step: Step, { source, target }: Move): void {
+    const due = this.#waiting.filter((op) => op.step === step);
+    this.#waiting = this.#waiting.filter((op) => !due.includes(op));
+    const repairs = this.#repairs;
+    const cast = (ops: unknown = []) =>
+      JSON.parse(JSON.stringify(ops).replaceAll("$source", source).replaceAll("$target", target)) as Op[];
+    for (const { ops, ends, seconds = 0 } of due) {
+      for (const op of cast(ops)) this.inject(op);
+      for (const op of cast(ends)) this.inject(op, Number(seconds) * 1000, () => repairs !== this.#repairs);
+    }
+  }
+}
