@@ -162,5 +162,22 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
     await stop(installed, name);
   });
 
+  it("slows a guest down that changes its memory faster than the link carries it", async (t) => {
+    const { installed, lab } = scene();
+    const name = "busy";
+    const { client, found } = await RecordClient.connect(lab, await startLiveGuest(installed, { name, storageName: "trees" }));
+    using _client = client;
+    const rewrite = "while :; do for i in 1 2 3 4; do dd if=/bin/busybox of=/tmp/$i bs=64k conv=notrunc; done; done";
+    await typeInto(scene(), name, `(${rewrite}) 2>/dev/null & true`);
+    const ask = 'echo "$1" | socat - "UNIX:/run/quorate/guests/lab.$2/qmp.sock"';
+    const commands = '{"execute":"qmp_capabilities"}{"execute":"query-migrate"}';
+    const isThrottled = async () => /cpu-throttle/.test(await lab.host("n1").output("sh", ["-c", ask, "sh", commands, name]));
+    const migration = await beginMove(installed, { guestName: name, targetNodeName: "n3", bandwidth: "10M" });
+    await until("QEMU to take processor time from it", isThrottled, PATIENCE_MS);
+    t.diagnostic(JSON.stringify(await succeeds(migration)));
+    await assertAllRecords(client, found.boot);
+    await stop(installed, name);
+  });
+
   it("keeps a connection and every record, on ZFS", (t) => moveAround(t, "on-zfs", "tank"));
 });

@@ -37,7 +37,7 @@ const WRITER = bootSector(
     .padEnd(0x80 * 2, "0")}1000010000800000`,
 );
 
-const log = Object.assign(processLog("test"), { level: "silent" });
+const log = Object.assign(processLog("test"), { level: "warn" });
 const STORAGES = {
   btrfs: { name: "tank", type: "Btrfs", path: "/run/pool" },
   "zfs-fuse": { name: "tank", type: "ZFS", dataset: "tank/guests" },
@@ -179,10 +179,10 @@ for (const kind of ["btrfs", "zfs-fuse"])
       rmSync(share, { recursive: true, force: true });
     });
 
-    async function start(machine = {}, { storageName = "tank", media = {}, memory = "16Mi" } = {}) {
+    async function start(machine = {}, { storageName = "tank", media = {}, memory = "16Mi", data = {} } = {}) {
       const volumes = [
         { name: "root", storageName, size: "512Mi" },
-        { name: "data", storageName, size: "512Mi", bus: "SATA", bootOrder: 2 },
+        { name: "data", storageName, size: "512Mi", bus: "SATA", bootOrder: 2, ...data },
       ];
       volumes[0].bootOrder = 1;
       const spec = { resources: { cpu: 1, memory }, volumes, machine: { driver: "QEMU", ...machine } };
@@ -357,9 +357,17 @@ for (const kind of ["btrfs", "zfs-fuse"])
         );
         if (salvages) await n2.mechanics.salvage(move, "2026-01-01T00:00:00Z");
         else await n2.drivers.stop(definition(), { timeoutSeconds: 0 });
-        for (const last of await recordsOn(n2))
-          assert.ok(salvages ? last >= atEnd - 1 : last > 0 && last <= atSnapshot);
+        const [root, data] = await recordsOn(n2);
+        assert.ok(salvages ? data >= atEnd - 1 : data > 0 && root <= atSnapshot);
+        assert.ok(root === data || root === data + 1, `records ${root} and ${data} are of one moment`);
       });
+
+    test("a volume that would begin empty moves whole, there and back", async (t) => {
+      await start({}, { data: { ifMissing: "CreateEmpty", bus: "SCSI" } });
+      await migrate(t, n1, n2);
+      await migrate(t, n2, n1);
+      await assertUnharmed(n1);
+    });
 
     if (kind !== "btrfs") return;
 
@@ -375,6 +383,34 @@ for (const kind of ["btrfs", "zfs-fuse"])
       );
       t.diagnostic(`its writes were ${wasLimited ? "" : "not "}limited`);
       await assertUnharmed(n2);
+    });
+
+    test("a target that hangs ends the move, and the guest writes on meanwhile", async () => {
+      await start();
+      const move = moveOf(n1, n2);
+      const inMemory = Promise.withResolvers();
+      const onProgress = ({ phase }) => phase === "Memory" && inMemory.resolve();
+      const limits = { bytesPerSecond: 1 << 20, downtimeMs: 1 };
+      const failed = assert.rejects(send(n1, move, { limits, onProgress }), { reason: "Stalled" });
+      await inMemory.promise;
+      const [{ pid }] = await n2.drivers.states([definition()]);
+      process.kill(pid, "SIGSTOP");
+      await writesOn(n1);
+      await failed;
+      await n1.mechanics.takeBack(move);
+      await assertUnharmed(n1);
+      await n2.mechanics.discard(move);
+      assert.equal(await stateOn(n2), "Stopped");
+    });
+
+    test("writes that an agent has held before it died go on", async () => {
+      await start();
+      const letGo = await n1.drivers.live.holdWrites(definition());
+      assert.equal((await qmp(n1, "query-status")).status, "running");
+      const later = new Guests({ host: n1.host, storage: n1.storage, support: n1.machines });
+      await later.resumeForgotten();
+      await assertUnharmed(n1);
+      await assert.rejects(letGo(), { reason: "SnapshotsTooSlow" });
     });
 
     test("on shared storage only the memory moves", async (t) => {
