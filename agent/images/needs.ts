@@ -4,12 +4,12 @@ import { type Guest, type GuestImage, hadDisks } from "../../crds/index.ts";
 /** The names of the images that this node fetches before a start asks for them. A CD is needed wherever its guest may fail over to. */
 export function neededOn(node: string, guests: readonly Guest[]): Set<string> {
   const fresh = guests.filter((guest) => guest.status?.nodeName === node && !hadDisks(guest));
-  return new Set([...fresh.flatMap(bootImageOf), ...guests.flatMap(cdsOf)]);
+  return new Set([...fresh.flatMap(diskImagesOf), ...guests.flatMap(cdsOf)]);
 }
 
 /** The names of the images that stay where they are, so that the next guest needs no download. */
 export function namedBy(guests: readonly Guest[]): Set<string> {
-  return new Set([...guests.flatMap(bootImageOf), ...guests.flatMap(cdsOf)]);
+  return new Set([...guests.flatMap(diskImagesOf), ...guests.flatMap(cdsOf)]);
 }
 
 /** Undefined until the controllers have pinned what a node found in the checksum file. */
@@ -26,8 +26,8 @@ export function keyOf(image: GuestImage): string {
   throw new TypeError(`GuestImage "${image.metadata.name}" has a digest that its schema does not allow`);
 }
 
-function bootImageOf({ spec }: Guest): string[] {
-  return spec.machine?.image === undefined ? [] : [spec.machine.image];
+function diskImagesOf({ spec: { machine, volumes = [] } }: Guest): string[] {
+  return [machine, ...volumes].flatMap((each) => each?.image ?? []);
 }
 
 function cdsOf({ spec }: Guest): string[] {

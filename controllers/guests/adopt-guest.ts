@@ -20,8 +20,11 @@ export interface On<T> {
 export function adoptGuest(
   { metadata: { name, uid }, spec, status }: Guest,
   known: readonly On<FoundGuest>[],
-  disks: readonly On<FoundDisk>[],
+  allDisks: readonly On<FoundDisk>[],
 ): GuestAdoption | string | undefined {
+  // Disks that other software made name no Guest. An imported guest gets them only with consent.
+  const isForeign = ({ what }: On<FoundDisk>) => spec.source?.importedFrom !== undefined && what.uid === undefined;
+  const disks = allDisks.filter((disk) => !isForeign(disk));
   const records = known.filter(({ what }) => what.name === name);
   const runsOn = records.filter(({ what }) => what.running).map(({ node }) => node);
   if (runsOn.length > 1) return `Guest "${name}" runs on ${runsOn.join(" and ")}; end one of them on its host`;
@@ -45,6 +48,8 @@ export function adoptGuest(
   if (strangers.length > 0 && (rememberedUids.size > 0 || strangers.length > 1))
     return `Guest "${name}" would have vmid ${vmid}, and disks of that number on ${[...new Set(own.map(({ node }) => node))].join(", ")} are of another Guest (uid ${strangers.join(", ")}); apply it with its own spec.vmid, or delete it`;
   if (runsOn.length === 0 && own.length === 0) {
+    // It ran here, and was given back to that software.
+    if (allDisks.some((disk) => isForeign(disk) && disk.what.vmid === vmid)) return undefined;
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
   }

@@ -1,6 +1,7 @@
 /** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
 import { byAge, type Guest, STORE_WENT_BACK } from "../../crds/index.ts";
 import type { Given, NotPlaced } from "../binding.ts";
+import { importObstacle } from "./imported.ts";
 import { type Neighbourhood, Places } from "./placement.ts";
 import { type Witnesses, whereaboutsOf } from "./whereabouts.ts";
 
@@ -49,5 +50,6 @@ function decide(guest: Guest, around: Neighbourhood & Witnesses, places: Places)
   if (whereabouts.is === "Known") return whereabouts;
   if (whereabouts.is !== "New") return { reason: whereabouts.is, message: whereabouts.message };
   const place = places.choose(guest);
-  return typeof place === "string" ? { given: { nodeName: place } } : place;
+  if (typeof place !== "string") return place;
+  return importObstacle(guest, around.nodes) ?? { given: { nodeName: place } };
 }

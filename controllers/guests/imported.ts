@@ -1,0 +1,52 @@
+/** A machine that other software has run gets a node only when a person says that it is off there, and its newest disks are on that node. Pure. */
+import { type ClusterNode, decidedOf, type FoundDisk, type Guest, type GuestVolume } from "../../crds/index.ts";
+
+export interface ImportObstacle {
+  readonly reason: "NotAdopted" | "PlaceUnclear";
+  readonly message: string;
+}
+
+/** For a guest that no host knows, after all that answer were asked. Undefined: it may be placed. */
+export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): ImportObstacle | undefined {
+  const { source, volumes = [], initialNodeName } = guest.spec;
+  if (source?.importedFrom === undefined) return undefined;
+  const adopted = volumes.filter(({ image }) => image === undefined);
+  const [problem] = adopted.flatMap((volume) => problemOf(guest, volume, nodes) ?? []);
+  if (problem !== undefined) return { reason: "PlaceUnclear", message: problem };
+  if (decidedOf(guest) === "Adopt") return undefined;
+  const { name, namespace = "" } = guest.metadata;
+  const disks =
+    adopted.length === 0
+      ? ""
+      : ` It then takes ${adopted.map((volume) => nameOf(guest, volume)).join(", ")} on ${initialNodeName} as its own.`;
+  const message = `it may still run under ${source.importedFrom}. Shut it down there, see that nothing starts it again, and confirm that: kubectl quorate adopt ${name} -n ${namespace}.${disks}`;
+  return { reason: "NotAdopted", message };
+}
+
+function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNode[]): string | undefined {
+  const { vmid, initialNodeName: home } = guest.spec;
+  if (vmid === undefined || home === undefined)
+    return `volume "${volume.name}" has no image, so an existing disk is adopted for it; say which with spec.vmid and spec.initialNodeName`;
+  const isIt = (disk: FoundDisk) =>
+    disk.vmid === vmid && disk.volume === volume.name && disk.storageName === volume.storageName;
+  const found = nodes.flatMap(({ metadata, status }) =>
+    (status?.sought?.disks ?? []).filter(isIt).map((disk) => ({ node: metadata.name, ...disk })),
+  );
+  const name = nameOf(guest, volume);
+  const own = found.find(({ node }) => node === home);
+  if (own === undefined)
+    return `${home} has no ${name} in storage "${volume.storageName}"; import the pool or rename the dataset there, correct spec.initialNodeName, or give the volume an image`;
+  // A replica has nothing but snapshots that its source has too.
+  const newer = found.find(
+    ({ node, modified, snapshotTime = "" }) =>
+      node !== home && (modified === true || snapshotTime > (own.snapshotTime ?? "")),
+  );
+  return (
+    newer &&
+    `${name} on ${newer.node} may be newer than on ${home}: it has writes or snapshots that no replica would have. If the machine last ran there, set spec.initialNodeName to ${newer.node}; otherwise rename that dataset`
+  );
+}
+
+function nameOf({ spec }: Guest, { name }: GuestVolume): string {
+  return `vm-${spec.vmid}-${name}`;
+}
