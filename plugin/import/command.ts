@@ -1,0 +1,66 @@
+import { type Command, InvalidArgumentError } from "commander";
+import { clock, print, tellProblem, withConnection } from "../command-line.ts";
+import { type ConnectionFlags, objectName } from "../connection.ts";
+import { type Imported, yamlOf } from "./manifests.ts";
+
+/** Each reader is loaded on demand: they bring controllers and an XML parser with them, which no other command needs. */
+export function addImporting(top: Command): void {
+  const importing = top
+    .command("import")
+    .description("propose objects for a corosync cluster that others made; it prints them, and changes nothing")
+    .helpCommand(false)
+    .action(
+      withConnection(async ({ client, namespace }) => {
+        const { proposeImport } = await import("./corosync.ts");
+        const { manifests, next } = await proposeImport(client, namespace);
+        print(manifests);
+        tellProblem(next);
+      }),
+    );
+  importing
+    .command("proxmox")
+    .description("print manifests for a cluster of Proxmox VE, and on standard error what is not taken over")
+    .argument("<dir>", "a copy of /etc/pve")
+    .option("--time-zone <zone>", "that of the hosts, for schedules, such as Europe/Berlin [UTC]", timeZoneOf)
+    .action(async (folder: string, { timeZone }: { timeZone?: string }, command: Command) => {
+      const { importProxmox, readTree } = await import("./proxmox/index.ts");
+      show(importProxmox(await readTree(folder), { timeZone, wallMs: clock.wallMs() }), command);
+    });
+  importing
+    .command("libvirt")
+    .description("print the manifest for a domain of libvirt, and on standard error what is not taken over")
+    .argument("<file>", "as virsh dumpxml --inactive prints it")
+    .option("--storage <name>", "the storage of the Cluster for its volumes [guests]", labelOf)
+    .option("--node <name>", "the node that gets it [the least loaded one]", objectName)
+    .option("--vmid <number>", "its number; with --node, its zvols are adopted in place [a free one]", vmidOf)
+    .action(async (file: string, options: object, command: Command) => {
+      const [{ importLibvirt }, { readTextFile }] = await Promise.all([import("./libvirt.ts"), import("./files.ts")]);
+      show(importLibvirt(file, await readTextFile(file), options), command);
+    });
+}
+
+function show({ manifests, notices }: Imported, command: Command): void {
+  print(yamlOf(manifests, (command.optsWithGlobals() as ConnectionFlags).namespace));
+  for (const notice of notices) tellProblem(notice);
+}
+
+function timeZoneOf(text: string): string {
+  try {
+    const { timeZone } = new Intl.DateTimeFormat("en", { timeZone: text }).resolvedOptions();
+    if (/^(UTC|[A-Za-z]+(\/[\w+-]+)+)$/.test(timeZone))
+      return timeZone.toLowerCase() === text.toLowerCase() || !text.includes("/") ? timeZone : text;
+  } catch {
+    // Refused below.
+  }
+  throw new InvalidArgumentError("use the name that timedatectl shows on a host, such as Europe/Berlin.");
+}
+
+function labelOf(text: string): string {
+  if (/^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/.test(text)) return text;
+  throw new InvalidArgumentError("use at most 40 lower-case letters, digits and inner hyphens.");
+}
+
+function vmidOf(text: string): number {
+  if (/^[1-9][0-9]{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("use a whole number from 1 to 999999999.");
+}

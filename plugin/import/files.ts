@@ -1,0 +1,42 @@
+/** Configuration files as users save them. */
+import { readFile, stat } from "node:fs/promises";
+import { classify, QuorateError } from "../../lib/errors.ts";
+
+/** Also the limit of Proxmox VE's cluster file system. */
+export const MAX_FILE_BYTES = 1 << 20;
+
+/** @throws QuorateError InvalidFile */
+export async function readTextFile(path: string): Promise<string> {
+  const stats = await stat(path).catch(unreadable(path));
+  // A pipe or a device would never end.
+  if (!stats.isFile()) throw new QuorateError("InvalidFile", `${path} is no regular file; save it as one`);
+  requireSmall(path, stats.size);
+  return textOf(await readFile(path).catch(unreadable(path)));
+}
+
+/** @throws QuorateError InvalidFile */
+export function requireSmall(name: string, bytes: number): void {
+  if (bytes > MAX_FILE_BYTES)
+    throw new QuorateError("InvalidFile", `${name} has ${bytes} bytes, and may have 1 MiB; is it the right file?`);
+}
+
+export function unreadable(path: string): (cause: unknown) => never {
+  return (cause) => {
+    throw new QuorateError("InvalidFile", `${path} cannot be read: ${classify(cause).message}`, { cause });
+  };
+}
+
+/** With LF as line end, and without a byte order mark. */
+export function textOf(bytes: Buffer): string {
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
+  const text = encoding === undefined ? utf8OrLatin(bytes) : new TextDecoder(encoding).decode(bytes);
+  return text.replaceAll(/\r\n?/g, "\n");
+}
+
+export function utf8OrLatin(bytes: Buffer): string {
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    return new TextDecoder("windows-1252").decode(bytes);
+  }
+}

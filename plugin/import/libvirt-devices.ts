@@ -1,0 +1,180 @@
+/** The disks, CD drives and network cards of a domain of libvirt. Pure. */
+import {
+  exportCommands,
+  INTERFACE_NAMES,
+  imageOfIso,
+  isBridge,
+  isMacAddress,
+  MAX_CD_DRIVES,
+  MAX_NETWORKS,
+  shellWord,
+  uploadCommand,
+} from "./machines.ts";
+import { type Notices, quoted } from "./manifests.ts";
+import { uniqueNames } from "./names.ts";
+import type { Element } from "./xml.ts";
+
+export interface LibvirtOptions {
+  readonly storage?: string;
+  readonly node?: string;
+  readonly vmid?: number;
+}
+
+interface Domain extends LibvirtOptions {
+  readonly name: string;
+  /** `dev` of each `<os><boot>`. */
+  readonly boots: readonly string[];
+  readonly notices: Notices;
+}
+
+interface Drive {
+  readonly element: Element;
+  readonly path: string;
+  readonly isCd: boolean;
+}
+
+export function devicesOf(
+  devices: Element,
+  domain: Domain,
+): { readonly volumes: readonly object[] } & Record<string, unknown> {
+  const { notices } = domain;
+  const drives = devices.all("disk").flatMap((element) => driveOf(element, notices) ?? []);
+  const [disks, cds] = [drives.filter(({ isCd }) => !isCd), drives.filter(({ isCd }) => isCd)];
+  for (const { element } of cds.splice(MAX_CD_DRIVES))
+    notices.add(element.place, `left out: a machine has at most ${MAX_CD_DRIVES} CD drives`);
+  const order = bootOrderOf(disks, cds, domain.boots);
+  const bootOrder = (drive: Drive) => order.indexOf(drive) + 1 || undefined;
+  const named = (some: Drive[]) => [
+    ...uniqueNames(some, 12, ({ element }) => ({
+      wanted: (element.of("target").dev ?? "").slice(0, 6),
+      fallback: "disk",
+    })),
+  ];
+  const volumes = named(disks).map(([disk, name]) => ({ ...volumeOf(disk, name, domain), bootOrder: bootOrder(disk) }));
+  const cdDrives = named(cds).map(([cd, name]) => {
+    const image = imageOfIso(cd.path);
+    notices.add(
+      cd.element.place,
+      `the machine waits for the ISO; remove it from machine.cdDrives, or: ${uploadCommand(cd.path, image)}`,
+    );
+    return { name, image, bootOrder: bootOrder(cd) };
+  });
+  const others = devices.all("channel", "serial", "console");
+  const isAgent = (channel: Element) => channel.of("target").name === "org.qemu.guest_agent.0";
+  for (const other of others)
+    if (
+      other.name === "channel"
+        ? !isAgent(other)
+        : other.attributes.type !== "pty" || (other.of("target").port ?? "0") !== "0"
+    )
+      notices.add(
+        other.place,
+        `<${other.name}> is not taken over; a machine has one serial port for kubectl quorate console, and the channel of the guest agent`,
+      );
+  return {
+    volumes,
+    agent: others.some(isAgent) ? "Enabled" : undefined,
+    networks: networksOf(devices, notices),
+    cdDrives,
+  };
+}
+
+function driveOf(element: Element, notices: Notices): Drive | undefined {
+  const { device = "disk" } = element.attributes;
+  const { file, dev, pool, volume, protocol, name } = element.of("source");
+  const path = file ?? dev ?? (pool && volume && `${pool}/${volume}`) ?? (protocol && name && `${protocol}:${name}`);
+  if (path && (device === "disk" || (device === "cdrom" && file !== undefined)))
+    return { element, path, isCd: device === "cdrom" };
+  const why = path
+    ? `a ${quoted(device)} of the host is left out; upload its content as a GuestImage`
+    : "the empty drive is left out; to insert a CD, add it to machine.cdDrives";
+  return void notices.add(element.place, why);
+}
+
+/** A domain has orders on its devices, or else kinds of devices in `<os>`. */
+function bootOrderOf(disks: readonly Drive[], cds: readonly Drive[], boots: readonly string[]): Drive[] {
+  const orderOf = ({ element }: Drive) => Number(element.of("boot").order);
+  const ordered = [...disks, ...cds].filter((drive) => orderOf(drive) > 0).sort((a, b) => orderOf(a) - orderOf(b));
+  if (ordered.length > 0) return ordered;
+  return [...new Set(boots)].flatMap((kind) => (kind === "hd" ? disks : kind === "cdrom" ? cds : []).slice(0, 1));
+}
+
+function volumeOf(
+  { element, path }: Drive,
+  name: string,
+  { storage = "guests", vmid, name: guest, notices }: Domain,
+): object {
+  const say = (text: string) => notices.add(element.place, text);
+  const { bus = "ide" } = element.of("target");
+  if (!["virtio", "scsi", "sata"].includes(bus))
+    say(`the disk moves from ${quoted(bus)} to SATA; the guest must boot with its AHCI driver`);
+  const [, zvol] = /^\/dev\/zvol\/(.+)$/.exec(path) ?? [];
+  const isAdopted = zvol !== undefined && vmid !== undefined && (element.of("driver").type ?? "raw") === "raw";
+  const image = isAdopted ? undefined : `${guest}-${name}`;
+  const { pool, volume = "" } = element.of("source");
+  const source =
+    pool === undefined ? shellWord(path) : `"$(virsh vol-path --pool ${shellWord(pool)} ${shellWord(volume)})"`;
+  if (image !== undefined)
+    say(`the disk is imported from a file. With the machine off: ${exportCommands(source, image)}`);
+  else
+    say(
+      `the zvol is adopted in place. With the machine off: zfs rename ${shellWord(zvol ?? "")} DATASET/vm-${vmid}-${name}, where DATASET is that of storage ${storage}`,
+    );
+  if (zvol !== undefined && vmid === undefined) say("to adopt this zvol without a copy, give --node and --vmid");
+  say(
+    `a domain does not say how large a disk is; write the capacity that virsh domblkinfo shows into the size of volume ${name}`,
+  );
+  element.all("driver", "address", "alias", "backingStore", "boot");
+  for (const { name, place } of element.unread())
+    notices.add(place, `<${name}> of a disk is not taken over; check that the machine can do without it`);
+  return {
+    name,
+    storageName: storage,
+    size: "1Mi",
+    bus: bus === "virtio" ? undefined : bus === "scsi" ? "SCSI" : "SATA",
+    image,
+  };
+}
+
+function networksOf(devices: Element, notices: Notices): object[] {
+  const networks: {
+    name: string;
+    bridge: string;
+    macAddress: string | undefined;
+    model: string | undefined;
+    vlan: number | undefined;
+  }[] = [];
+  for (const [index, card] of devices.all("interface").entries()) {
+    const say = (text: string) => notices.add(card.place, text);
+    const { network, bridge = network === "default" ? "virbr0" : "" } = card.of("source");
+    const mac = card.of("mac").address?.toLowerCase() ?? "";
+    const tags =
+      card
+        .one("vlan")
+        ?.all("tag")
+        .map(({ attributes }) => Number(attributes.id)) ?? [];
+    const isOneVlan = tags.length <= 1 && tags.every((tag) => Number.isInteger(tag) && tag >= 1 && tag <= 4094);
+    if (!isBridge(bridge) || !isOneVlan || card.of("link").state === "down" || networks.length >= MAX_NETWORKS) {
+      say(
+        `the card ${quoted(mac)} is left out; add it to machine.networks with a bridge of the hosts and at most one VLAN. A machine has at most ${MAX_NETWORKS}, all connected`,
+      );
+      continue;
+    }
+    if (network !== undefined)
+      say(
+        `Quorate makes no networks and no NAT, so the card is plugged into ${bridge}; keep libvirt's network ${quoted(network)} on every node, or name another bridge`,
+      );
+    const { type: model = "rtl8139" } = card.of("model");
+    const isVirtio = model.startsWith("virtio");
+    if (!isVirtio && model !== "e1000e")
+      say(`the ${quoted(model)} becomes an E1000e, which the guest sees as a new card; give it its address again`);
+    const macAddress = isMacAddress(mac) && !networks.some((other) => other.macAddress === mac) ? mac : undefined;
+    if (macAddress === undefined) say("the card has no MAC address of its own, and gets a new one");
+    if (networks.length === 0) say(INTERFACE_NAMES);
+    card.all("address", "alias", "target", "driver");
+    for (const { name, place } of card.unread())
+      notices.add(place, `<${name}> of a card is not taken over; check that the machine can do without it`);
+    networks.push({ name: `net${index}`, bridge, macAddress, model: isVirtio ? undefined : "E1000e", vlan: tags[0] });
+  }
+  return networks;
+}

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { it } from "node:test";
+import { validate } from "../../crds/testing/validate.ts";
+import { LONG } from "../../lib/testing/long.ts";
+import { fc } from "../../lib/testing/properties.ts";
+import { textOf } from "./files.ts";
+import { importLibvirt } from "./libvirt.ts";
+import { objectOf } from "./manifests.ts";
+import { damaged, TESTDATA } from "./testing/trees.ts";
+
+const DOMAIN = readFileSync(`${TESTDATA}/libvirt-domain.xml`, "utf8");
+const of = (text = DOMAIN, options = {}) => {
+  const { manifests, notices } = importLibvirt("d.xml", text, options);
+  return { ...objectOf(manifests[0]), told: notices.join("\n") };
+};
+
+it("a domain becomes a Guest whose disks come from images", () => {
+  const { metadata, spec, told } = of(DOMAIN, { storage: "tank" });
+  assert.deepEqual(
+    [metadata.name, spec],
+    [
+      "ledger-2",
+      {
+        source: { importedFrom: "libvirt" },
+        resources: { cpu: 2, memory: "4Gi" },
+        volumes: [
+          { name: "vda", storageName: "tank", size: "1Mi", image: "ledger-2-vda", bootOrder: 1 },
+          { name: "vdb", storageName: "tank", size: "1Mi", image: "ledger-2-vdb" },
+        ],
+        machine: {
+          uuid: "c0000000-0000-4000-8000-000000000001",
+          ...{ cpuModel: "host", machineType: "pc-q35-7.2", firmware: "UEFI", tpm: "Enabled", agent: "Enabled" },
+          networks: [
+            { name: "net0", bridge: "br0", macAddress: "00:00:5e:00:53:60" },
+            { name: "net1", bridge: "virbr0", macAddress: "00:00:5e:00:53:61" },
+          ],
+        },
+      },
+    ],
+  );
+  for (const line of [
+    /^d.xml:16: the UEFI variables/m,
+    /^d.xml:55: .*no NAT/m,
+    /^d.xml:63: .*TPM/m,
+    /^d.xml:64: <graphics>/m,
+  ])
+    assert.match(told, line);
+  assert.deepEqual(of(textOf(Buffer.from(`\ufeff${DOMAIN.replaceAll("\n", "\r\n")}`))), of());
+});
+
+it("with a node and a vmid, a zvol is adopted in place", () => {
+  const { spec, told } = of(DOMAIN, { node: "n1", vmid: 7 });
+  assert.deepEqual(
+    [spec.vmid, spec.initialNodeName, spec.volumes.map(({ image }) => image)],
+    [7, "n1", ["ledger-2-vda", undefined]],
+  );
+  assert.match(told, /zfs rename tank\/ledger-data DATASET\/vm-7-vdb/);
+  assert.throws(() => of(DOMAIN, { vmid: 7 }), /add --node/);
+});
+
+it("units, entities, orders on devices and devices of the host", () => {
+  const { metadata, spec, told } = of(
+    DOMAIN.replace("<memory unit='KiB'>4194304", "<title>R&amp;D &#228;</title><memory unit='GB'>2")
+      .replace("<target dev='vdb' bus='virtio'/>", "<target dev='hdb' bus='ide'/><boot order='1'/>")
+      .replace("<acpi/>", "<hyperv/>")
+      .replace("<memballoon", "<hostdev type='pci'/><memballoon"),
+  );
+  assert.deepEqual(
+    [metadata.annotations, spec.resources.memory, spec.machine.operatingSystem],
+    [{ "quorate.dev/notes": "R&D ä" }, "1908Mi", "Windows"],
+  );
+  assert.deepEqual(
+    spec.volumes.map(({ bus, bootOrder }) => [bus, bootOrder]),
+    [
+      [undefined, undefined],
+      ["SATA", 1],
+    ],
+  );
+  assert.match(told, /<hostdev> is not taken over/);
+});
+
+it("what is no domain is refused with its line", () => {
+  assert.throws(() => of(DOMAIN.replace("</os>", "")), /d.xml:\d+: not XML/);
+  assert.throws(() => of("<network/>"), /d.xml:1: not one <domain>/);
+  assert.throws(() => of(`<!DOCTYPE domain [<!ENTITY a "b">]>${DOMAIN}`), /DOCTYPE/);
+  assert.throws(() => of(DOMAIN.replace(">hvm<", ">exe<")), /d.xml:14: not a fully virtualized/);
+});
+
+it("a damaged domain gives a valid Guest, or is refused", () => {
+  const holds = (text) => {
+    try {
+      const { told: _, ...guest } = of(text);
+      assert.deepEqual(validate("Guest", guest), []);
+    } catch (error) {
+      if (error.reason !== "InvalidFile") throw error;
+    }
+  };
+  const values = /<\/?[\w:]+|\s+[\w:]+='|'|\s*\/?>\s*/;
+  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), holds), { numRuns: LONG ? 5000 : 50 });
+});

@@ -1,0 +1,167 @@
+/** A domain of libvirt as a Guest with the driver QEMU. Pure. */
+import { QuorateError } from "../../lib/errors.ts";
+import { usageError } from "../failures.ts";
+import { devicesOf, type LibvirtOptions } from "./libvirt-devices.ts";
+import {
+  isCpuModel,
+  isUuid,
+  MAX_BYTES,
+  MAX_CPUS,
+  MAX_GUEST_NAME,
+  MAX_VOLUMES,
+  MIN_MEMORY_BYTES,
+  OTHER_BOARD,
+  TPM_STATE,
+  UEFI_VARIABLES,
+} from "./machines.ts";
+import { type Imported, Notices, quantityOf, quoted } from "./manifests.ts";
+import { labelOf } from "./names.ts";
+import { type Element, parseXml } from "./xml.ts";
+
+/** @throws QuorateError InvalidFile, Usage */
+export function importLibvirt(file: string, text: string, options: LibvirtOptions): Imported {
+  if (options.vmid !== undefined && options.node === undefined)
+    throw usageError("--vmid adopts zvols in place, and needs the node that has them; add --node");
+  const domain = parseXml(file, text, "domain", "give what virsh dumpxml --inactive prints");
+  const notices = new Notices();
+  const os = domain.one("os");
+  const type = os?.one("type");
+  const { arch = "x86_64", machine: board = "pc" } = type?.attributes ?? {};
+  if (os === undefined || type?.text !== "hvm" || !/^(x86_64|i686)$/.test(arch))
+    throw refusal(type ?? domain, "not a fully virtualized x86 machine, and Quorate runs no others");
+  const wanted = domain.one("name");
+  const name = labelOf(wanted?.text ?? "", MAX_GUEST_NAME) || "domain";
+  if (name !== wanted?.text) notices.add((wanted ?? domain).place, `${quoted(wanted?.text ?? "")} becomes ${name}`);
+  if (!board.includes("q35")) notices.add(type.place, `${quoted(board)} is not taken over: ${OTHER_BOARD}`);
+  const devices = domain.one("devices") ?? domain;
+  const boots = os.all("boot").map(({ attributes }) => attributes.dev ?? "");
+  const { volumes, ...hardware } = devicesOf(devices, { ...options, name, boots, notices });
+  if (volumes.length === 0 || volumes.length > MAX_VOLUMES)
+    throw refusal(
+      devices,
+      `the domain has ${volumes.length} disks that can be taken over, and needs 1 to ${MAX_VOLUMES}`,
+    );
+  const tpm = devices.one("tpm");
+  if (tpm !== undefined) notices.add(tpm.place, TPM_STATE);
+  const uuid = domain.one("uuid");
+  const dashed = uuid?.text.toLowerCase().replace(/^(.{8})-?(.{4})-?(.{4})-?(.{4})-?(.{12})$/, "$1-$2-$3-$4-$5") ?? "";
+  if (uuid !== undefined && !isUuid(dashed)) notices.add(uuid.place, "not a UUID, so the machine gets a new one");
+  const machine = {
+    uuid: isUuid(dashed) ? dashed : undefined,
+    operatingSystem: isWindows(domain, notices) ? "Windows" : undefined,
+    cpuModel: cpuModelOf(domain.one("cpu"), notices),
+    machineType: /^pc-q35-[0-9]{1,3}\.[0-9]{1,3}$/.exec(board)?.[0],
+    ...firmwareOf(os, notices),
+    tpm: tpm && "Enabled",
+    ...hardware,
+  };
+  const spec = { vmid: options.vmid, initialNodeName: options.node, source: { importedFrom: "libvirt" } };
+  const resources = resourcesOf(domain, notices);
+  const notes = notices.notes(
+    domain.place,
+    domain
+      .all("title", "description")
+      .map((each) => each.text)
+      .join("\n\n"),
+  );
+  // Every machine has these, or they only place other devices.
+  devices.all("emulator", "controller", "input", "memballoon", "rng", "panic", "watchdog");
+  domain.all("on_poweroff", "on_reboot", "on_crash", "pm", "resource", "genid");
+  for (const { name, place } of [domain, os, devices].flatMap((parent) => parent.unread()))
+    notices.add(
+      place,
+      `<${name}> is not taken over; ${(Object.hasOwn(ADVICE, name) && ADVICE[name]) || "a Guest has no such setting, so check that the machine can do without it"}`,
+    );
+  const storage =
+    options.storage === undefined ? ['The volumes are on the storage "guests"; name yours with --storage.'] : [];
+  const next = `${name} gets no node and starts nothing until you have shut it down, turned off its autostart (virsh autostart --disable), and confirmed that: kubectl quorate adopt ${name}`;
+  return {
+    manifests: [{ kind: "Guest", name, notes, spec: { ...spec, resources, volumes, machine } }],
+    notices: [...notices.lines(), ...storage, next],
+  };
+}
+
+const HOST_DEVICE = "a machine cannot have devices or folders of the host; keep it in libvirt if it needs this one";
+const SCREEN = "the machine has a standard VGA screen, for kubectl quorate vnc";
+const KERNEL = "copy the file to /var/lib/quorate/images on the hosts, and set machine.kernel, initrd and commandLine";
+const ADVICE: Readonly<Record<string, string>> = {
+  ...{ hostdev: HOST_DEVICE, filesystem: HOST_DEVICE, redirdev: HOST_DEVICE, graphics: SCREEN, video: SCREEN },
+  ...{ kernel: KERNEL, initrd: KERNEL, cmdline: KERNEL },
+  commandline: "Quorate passes no arguments of yours to QEMU; check that the machine can do without them",
+};
+
+function refusal({ place }: Element, problem: string): QuorateError {
+  return new QuorateError("InvalidFile", `${place.file}:${place.line}: ${problem}; write its Guest yourself`);
+}
+
+function resourcesOf(domain: Element, notices: Notices): object {
+  const [memory, current, vcpu] = [domain.one("memory"), domain.one("currentMemory"), domain.one("vcpu")];
+  const bytes = bytesOf(memory);
+  if (!(bytes >= MIN_MEMORY_BYTES && bytes <= MAX_BYTES))
+    throw refusal(memory ?? domain, "<memory> is not an amount of at least 16 MiB");
+  if (current !== undefined && bytesOf(current) < bytes)
+    notices.add(
+      current.place,
+      `the machine gets all ${quantityOf(bytes)} of <memory>, and reports free pages to the host; check that the nodes have enough`,
+    );
+  const cpu = Number(vcpu?.attributes.current ?? vcpu?.text ?? 1);
+  if (!Number.isInteger(cpu) || cpu < 1 || cpu > MAX_CPUS)
+    throw refusal(vcpu ?? domain, `<vcpu> is not a number from 1 to ${MAX_CPUS}`);
+  if (vcpu?.attributes.cpuset !== undefined)
+    notices.add(vcpu.place, "the CPUs are not pinned; the host's kernel schedules them");
+  return { cpu, memory: quantityOf(bytes) };
+}
+
+/** `MB` is decimal, `M` and `MiB` are binary. NaN for anything else. */
+function bytesOf(amount: Element | undefined): number {
+  const { unit = "KiB" } = amount?.attributes ?? {};
+  const [, prefix, ending] = /^(?:b|bytes?|([kmgtpe])(b|ib)?)$/.exec(unit.toLowerCase()) ?? [undefined, "?"];
+  if (prefix === "?" || !/^[0-9]+$/.test(amount?.text ?? "")) return Number.NaN;
+  return (
+    Number(amount?.text) * (ending === "b" ? 1000 : 1024) ** (prefix === undefined ? 0 : "kmgtpe".indexOf(prefix) + 1)
+  );
+}
+
+function isWindows(domain: Element, notices: Notices): boolean {
+  const system = domain.one("metadata")?.one("libosinfo")?.of("os").id ?? "";
+  const [features, clock] = [domain.one("features"), domain.one("clock")];
+  const windows = features?.one("hyperv") !== undefined || system.includes("microsoft.com/win");
+  if (clock !== undefined && (clock.attributes.offset ?? "utc") !== (windows ? "localtime" : "utc"))
+    notices.add(
+      clock.place,
+      `the clock is in ${windows ? "local time" : "UTC"}, by machine.operatingSystem; tell the guest so`,
+    );
+  features?.all("acpi", "apic", "pae", "smm", "vmport");
+  for (const { name, place } of features?.unread() ?? [])
+    notices.add(place, `the feature <${name}> is not taken over; check that the machine can do without it`);
+  return windows;
+}
+
+function cpuModelOf(cpu: Element | undefined, notices: Notices): string | undefined {
+  const model = /^(host-passthrough|maximum)$/.test(cpu?.attributes.mode ?? "") ? "host" : cpu?.one("model")?.text;
+  for (const { name, place } of cpu?.unread() ?? [])
+    notices.add(
+      place,
+      `<${name}> of the CPU is not taken over; a machine has a number of CPUs of one machine.cpuModel`,
+    );
+  if (model !== undefined && isCpuModel(model)) return model;
+  if (cpu !== undefined)
+    notices.add(cpu.place, "the machine gets the best CPU model that all nodes share, unless you set machine.cpuModel");
+  return undefined;
+}
+
+function firmwareOf(os: Element, notices: Notices): object {
+  const [loader, variables] = [os.one("loader"), os.one("nvram")];
+  if (os.attributes.firmware !== "efi" && loader?.attributes.type !== "pflash") return {};
+  notices.add((variables ?? os).place, UEFI_VARIABLES);
+  const keys = os
+    .one("firmware")
+    ?.all("feature")
+    .find(({ attributes }) => attributes.name === "enrolled-keys");
+  // A firmware that can enforce Secure Boot does so only with keys in its variables.
+  const hasKeys =
+    keys === undefined
+      ? /\.(ms|secboot)\./.test(variables?.attributes.template ?? "")
+      : keys.attributes.enabled === "yes";
+  return { firmware: "UEFI", secureBoot: hasKeys ? "Enabled" : undefined };
+}

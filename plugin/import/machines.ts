@@ -1,0 +1,53 @@
+/** What the imports of machines share: the bounds of a Guest, and the notices for what all of them lose. Pure. */
+import { labelOf } from "./names.ts";
+
+export const MAX_GUEST_NAME = 40;
+export const MAX_VOLUMES = 16;
+export const MAX_NETWORKS = 16;
+export const MAX_CD_DRIVES = 4;
+export const MAX_CPUS = 1024;
+export const MIN_MEMORY_BYTES = 16 * 2 ** 20;
+export const MAX_BYTES = 2 ** 50;
+
+export const UEFI_VARIABLES =
+  "the UEFI variables are not taken over, so boot entries are lost; see that the disk has EFI/BOOT/BOOTX64.EFI (grub-install --removable)";
+export const TPM_STATE =
+  "the machine gets a new, empty TPM 2.0; suspend BitLocker before, and have recovery keys and passphrases at hand";
+export const INTERFACE_NAMES =
+  "network cards keep their MAC addresses but get other PCI addresses, so names such as ens18 change; before, pin each name to its MAC address in the guest (docs/change-from-proxmox.md)";
+export const OTHER_BOARD = "the board becomes a q35; Windows may ask to be activated again";
+
+export function isMacAddress(text: string): boolean {
+  return /^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$/i.test(text) && text !== "00:00:00:00:00:00";
+}
+
+export function isBridge(text: string): boolean {
+  return /^[a-zA-Z0-9][\w.-]{0,14}$/.test(text) && text !== "lo";
+}
+
+export function isUuid(text: string): boolean {
+  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text);
+}
+
+export function isCpuModel(text: string): boolean {
+  return /^[A-Za-z0-9][\w.-]{0,62}$/.test(text);
+}
+
+/** The name of the GuestImage for an ISO. */
+export function imageOfIso(path: string): string {
+  return labelOf(path.slice(path.lastIndexOf("/") + 1).replace(/\.iso$/i, ""), 63) || "cd";
+}
+
+/** For a shell, in a command that a notice proposes. */
+export function shellWord(text: string): string {
+  return /^[\w/.:@+-]+$/.test(text) && !text.startsWith("-") ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+export function uploadCommand(file: string, image: string): string {
+  return `kubectl quorate image upload ${shellWord(file)} --name ${image}`;
+}
+
+/** How the disk of a machine that is off becomes an image. Only a raw device, or a file without a backing file, can be uploaded as it is. */
+export function exportCommands(source: string, image: string): string {
+  return `qemu-img convert -O qcow2 ${source} ${image}.qcow2, then ${uploadCommand(`${image}.qcow2`, image)}`;
+}

@@ -1,0 +1,80 @@
+/** What an import makes: objects, and notices of what it did not take over. Pure. */
+import { dump } from "js-yaml";
+import { API_VERSION } from "../../crds/index.ts";
+
+const NOTES_ANNOTATION = "quorate.dev/notes";
+/** Annotations may have 256 KiB, and kubectl apply stores them twice. */
+const MAX_NOTES_BYTES = 32 << 10;
+
+export interface Manifest {
+  readonly kind: string;
+  readonly name: string;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly notes?: string | undefined;
+  /** Fields that are undefined, and empty lists, are left out. */
+  readonly spec: object;
+}
+
+export interface Imported {
+  readonly manifests: readonly Manifest[];
+  /** One line each, for standard error. */
+  readonly notices: readonly string[];
+}
+
+export interface Place {
+  readonly file: string;
+  readonly line?: number;
+}
+
+export class Notices {
+  readonly #all: (Place & { readonly text: string })[] = [];
+
+  /** @param text what is not taken over, and what to do */
+  add(place: Place, text: string): void {
+    this.#all.push({ ...place, text });
+  }
+
+  /** As compilers print them, by file and line. */
+  lines(): string[] {
+    const { compare } = new Intl.Collator("en", { numeric: true });
+    const lines = this.#all
+      .toSorted((a, b) => compare(a.file, b.file) || (a.line ?? 1) - (b.line ?? 1))
+      .map(({ file, line = 1, text }) => `${file}:${line}: ${text}`.replaceAll("\n", " "));
+    return [...new Set(lines)];
+  }
+
+  /** The text for the annotation. */
+  notes(place: Place, text: string | undefined): string | undefined {
+    const bytes = Buffer.from(text?.trim() ?? "");
+    if (bytes.length > MAX_NOTES_BYTES) this.add(place, "the notes are cut after 32 KiB; keep the rest elsewhere");
+    return bytes.toString("utf8", 0, MAX_NOTES_BYTES) || undefined;
+  }
+}
+
+/** A value of the input in a message. */
+export function quoted(text: string): string {
+  return JSON.stringify(text.length > 120 ? `${text.slice(0, 120)}…` : text);
+}
+
+/** The shortest way to write whole mebibytes, rounded up. */
+export function quantityOf(bytes: number): string {
+  const mebibytes = Math.max(1, Math.ceil(bytes / 2 ** 20));
+  if (mebibytes % 2 ** 20 === 0) return `${mebibytes / 2 ** 20}Ti`;
+  return mebibytes % 1024 === 0 ? `${mebibytes / 1024}Gi` : `${mebibytes}Mi`;
+}
+
+export function objectOf({ kind, name, labels = {}, notes, spec }: Manifest, namespace?: string): object {
+  const metadata = {
+    name,
+    namespace,
+    labels: Object.keys(labels).length === 0 ? undefined : labels,
+    annotations: notes === undefined ? undefined : { [NOTES_ANNOTATION]: notes },
+  };
+  const withoutEmpty = (_: string, value: unknown) => (Array.isArray(value) && value.length === 0 ? undefined : value);
+  return JSON.parse(JSON.stringify({ apiVersion: API_VERSION, kind, metadata, spec }, withoutEmpty));
+}
+
+/** @param namespace absent: that of kubectl apply */
+export function yamlOf(manifests: readonly Manifest[], namespace?: string): string {
+  return manifests.map((manifest) => dump(objectOf(manifest, namespace), { lineWidth: -1 })).join("---\n");
+}

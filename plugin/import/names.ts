@@ -1,0 +1,45 @@
+/** Names that Kubernetes accepts, for names that it may not. Pure. */
+
+/** `Büro_PC.example` gives `buro-pc-example`. Empty if nothing is left. */
+export function labelOf(name: string, maxLength: number): string {
+  const words = name
+    .normalize("NFKD")
+    .replaceAll(/\p{M}/gu, "")
+    .toLowerCase()
+    .match(/[a-z0-9]+/g);
+  const isValid = /^[a-z0-9-]+$/.test(name) && !name.startsWith("-") && !name.endsWith("-");
+  return (isValid ? name : (words?.join("-") ?? "")).slice(0, maxLength).replace(/-+$/, "");
+}
+
+export interface Naming {
+  readonly wanted: string;
+  /** For a name of which nothing is left. */
+  readonly fallback: string;
+  /** Tells it from another of the same name [a count]. */
+  readonly suffix?: string;
+}
+
+/** A different name for each, in their order. One that is valid as it is goes before one that has to be changed, and else the earlier one. */
+export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (item: T) => Naming): Map<T, string> {
+  const wishes = all.map((item) => {
+    const { wanted, fallback, suffix } = naming(item);
+    const label = labelOf(wanted, maxLength) || fallback;
+    return { item, label, suffix, isExact: label === wanted };
+  });
+  const names = new Map<T, string>();
+  const taken = new Set<string>();
+  const give = (item: T, name: string) => {
+    if (taken.has(name) || names.has(item)) return;
+    names.set(item, name);
+    taken.add(name);
+  };
+  for (const { item, label, isExact } of wishes) if (isExact) give(item, label);
+  for (const { item, label } of wishes) give(item, label);
+  let count = 1;
+  for (const { item, label, suffix } of wishes) {
+    const ending = (end: string) => `${labelOf(label, maxLength - end.length - 1)}-${end}`;
+    if (suffix !== undefined) give(item, ending(suffix));
+    while (!names.has(item)) give(item, ending(String(++count)));
+  }
+  return new Map(all.map((item) => [item, names.get(item) ?? ""]));
+}

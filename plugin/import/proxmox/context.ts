@@ -1,0 +1,31 @@
+/** What the parts of an import know of each other. */
+import type { Notices } from "../manifests.ts";
+import type { Settings } from "./settings.ts";
+
+export interface ProxmoxOptions {
+  readonly timeZone?: string | undefined;
+  readonly wallMs: number;
+}
+
+export interface Context extends ProxmoxOptions {
+  readonly files: ReadonlyMap<string, string>;
+  readonly notices: Notices;
+  /** The names of the ClusterNodes, by the nodes' names in Proxmox VE. */
+  readonly nodes: ReadonlyMap<string, string>;
+}
+
+/** The ClusterNode for a name in a setting. */
+export function nodeOf(name: string, settings: Settings, key: string, { nodes }: Context): string | undefined {
+  const node = nodes.get(name);
+  if (node === undefined) settings.note(key, `${name.slice(0, 80)} is no node of the cluster, and is left out`);
+  return node;
+}
+
+/** Bytes in a second as a bandwidth, within the bounds of such fields. Undefined: no limit. */
+export function bandwidthOf(bytes: number | undefined): string | undefined {
+  if (!bytes || bytes > 1e12) return undefined;
+  if (bytes < 100_000) return "100k";
+  const units = { Gi: 2 ** 30, Mi: 2 ** 20, M: 1e6, k: 1e3, Ki: 1024 };
+  const [unit, size] = Object.entries(units).find(([, size]) => bytes % size === 0) ?? ["k", 1e3];
+  return `${Math.round(bytes / size)}${unit}`;
+}

@@ -1,0 +1,191 @@
+/** The drives of a machine as volumes and CD drives. Pure. */
+import { exportCommands, imageOfIso, MAX_BYTES, MAX_CD_DRIVES, shellWord, uploadCommand } from "../machines.ts";
+import { quantityOf, quoted } from "../manifests.ts";
+import { labelOf, uniqueNames } from "../names.ts";
+import { bytesOfSize } from "./formats.ts";
+import type { Settings } from "./settings.ts";
+import { isOn, type StorageSpec, type Storages, storageSpecs } from "./storages.ts";
+
+export interface Owner {
+  readonly vmid: number;
+  readonly node: string;
+  readonly settings: Settings;
+  readonly isTemplate: boolean;
+}
+
+export interface Volume {
+  readonly name: string;
+  readonly storageName: string;
+  readonly size: string;
+  readonly bus: string | undefined;
+  readonly bootOrder: number | undefined;
+  readonly replicate: false | undefined;
+  /** Absent: the disk is adopted in place. */
+  readonly image: string | undefined;
+}
+
+export interface Drives {
+  readonly volumes: readonly Volume[];
+  readonly cdDrives: readonly object[];
+  readonly hasCloudInit: boolean;
+}
+
+interface Drive {
+  readonly key: string;
+  /** `storage:name`, a path of the host, `none` or `cdrom`. */
+  readonly file: string;
+  readonly options: Settings;
+  readonly isCd: boolean;
+}
+
+export function drivesOf(owner: Owner, storages: Storages): Drives {
+  const { settings, vmid } = owner;
+  const all = settings.keys(/^((ide|sata|scsi|virtio)[0-9]{1,2}|cdrom)$/).map((key): Drive => {
+    const options = settings.options(key, "file");
+    const file = options.text("file") ?? options.text("volume") ?? "none";
+    return { key, file, options, isCd: options.text("media") === "cdrom" || key === "cdrom" };
+  });
+  const seeds = all.filter(({ file }) => /[:/]vm-[0-9]+-cloudinit(\.\w+)?$/.test(file));
+  for (const { options } of seeds) options.ignore("size");
+  const drives = all.filter((drive) => !seeds.includes(drive) && isOfStorage(drive));
+  const [disks, cds] = [drives.filter(({ isCd }) => !isCd), drives.filter(({ isCd }) => isCd)];
+  const order = bootOrderOf(settings, disks, cds);
+  const placeOf = ({ key }: Drive) => (order.includes(key) ? order.indexOf(key) + 1 : undefined);
+  // A zvol keeps its name where that is one of Quorate's for this guest.
+  const ownName = ({ file }: Drive) => new RegExp(`[:/]vm-${vmid}-(disk-[0-9]{1,9})$`).exec(file)?.[1];
+  const isZvol = ({ file }: Drive) => !owner.isTemplate && storages.get(idOf(file))?.spec?.type === "ZFS";
+  const names = uniqueNames(disks, 32, (disk) => ({
+    wanted: (isZvol(disk) && ownName(disk)) || disk.key,
+    fallback: disk.key,
+    suffix: disk.key,
+  }));
+  const scsi = settings.text("scsihw") ?? "lsi";
+  const volumes = [...names].map(([disk, name]): Volume => {
+    const storage = storageFor(disk, owner, storages);
+    const image = isZvol(disk) ? undefined : `vm-${vmid}-${disk.key}`;
+    if (image === undefined) tellOfZvol(disk, `vm-${vmid}-${name}`, storage);
+    else
+      disk.options.say(
+        `${quoted(disk.file)} is imported from a file. With the machine off: ${exportCommands(`"$(pvesm path ${shellWord(disk.file)})"`, image)}`,
+      );
+    disk.options.ignore("format", "shared");
+    const replicate = disk.options.flag("replicate") === false ? false : undefined;
+    return {
+      name,
+      storageName: storage.name,
+      size: sizeOf(disk),
+      bus: busOf(disk, scsi),
+      bootOrder: placeOf(disk),
+      replicate,
+      image,
+    };
+  });
+  for (const { options } of cds.slice(MAX_CD_DRIVES))
+    options.drop(`left out: a machine has at most ${MAX_CD_DRIVES} CD drives`);
+  const cdDrives = cds.slice(0, MAX_CD_DRIVES).map((cd) => {
+    const image = imageOfIso(cd.file);
+    const { path = "" } = storages.get(idOf(cd.file)) ?? {};
+    const file = `${path}/template/${cd.file.slice(cd.file.indexOf(":") + 1)}`;
+    cd.options.drop(
+      `the machine waits for the ISO ${quoted(cd.file)}; remove it from machine.cdDrives, or: ${uploadCommand(file, image)}`,
+    );
+    return { name: cd.key, image, bootOrder: placeOf(cd) };
+  });
+  for (const key of settings.keys(/^unused[0-9]+$/))
+    settings.note(
+      key,
+      `${quoted(settings.text(key) ?? "")} is attached to nothing, and stays where it is; destroy it when you do not need it`,
+    );
+  return { volumes, cdDrives, hasCloudInit: seeds.length > 0 };
+}
+
+function idOf(file: string): string {
+  return file.slice(0, file.indexOf(":"));
+}
+
+function isOfStorage({ file, options, isCd }: Drive): boolean {
+  if (/^[a-z][^:/]*:./i.test(file)) return true;
+  if (file === "none") options.drop("the empty drive is left out; to insert a CD, add it to machine.cdDrives");
+  else if (isCd)
+    options.drop(
+      "a drive or file of the host is left out; upload the CD as a GuestImage, and add it to machine.cdDrives",
+    );
+  else
+    options.drop(
+      `${quoted(file)} is a disk of the host, which a machine cannot have; upload its content as a GuestImage, and add a volume with that image`,
+    );
+  return false;
+}
+
+/** The keys of the drives that the firmware tries. */
+function bootOrderOf(settings: Settings, disks: readonly Drive[], cds: readonly Drive[]): string[] {
+  const boot = settings.options("boot", "legacy");
+  const [legacy = "cdn", named] = [boot.text("legacy"), settings.text("bootdisk")];
+  const disk = disks.find(({ key }) => key === named) ?? disks[0];
+  const byLetter: Record<string, string[]> = { c: [disk?.key ?? ""], d: cds.map(({ key }) => key), n: ["net"] };
+  const order =
+    boot.text("order") === undefined
+      ? [...new Set(legacy)].flatMap((letter) => byLetter[letter] ?? [])
+      : boot.list("order");
+  const known = order.filter((key) => [...disks, ...cds.slice(0, MAX_CD_DRIVES)].some((drive) => drive.key === key));
+  const first = order.find((key) => known.includes(key) || /^(net|usb|hostpci)/.test(key));
+  if (first !== undefined && first !== known[0])
+    boot.say(`${quoted(first)} is not tried first; a machine boots from its volumes and CD drives`);
+  return known;
+}
+
+/** Its own if the Cluster has that, or else the best one of its node. */
+function storageFor(
+  { file, options }: Drive,
+  { node }: Owner,
+  storages: Storages,
+): Pick<StorageSpec, "name" | "dataset"> {
+  const id = idOf(file);
+  const own = storages.get(id);
+  if (own?.spec !== undefined) {
+    if (!isOn(node, own.spec))
+      options.say(`storage ${own.spec.name} is not on ${node}; add the node to its nodeNames in the Cluster`);
+    return own.spec;
+  }
+  const possible = storageSpecs(storages).filter((spec) => isOn(node, spec));
+  const other = possible.find(({ type }) => type !== "Directory") ?? possible[0];
+  const name = other?.name ?? own?.name ?? (labelOf(id, 40) || "storage");
+  const remedy =
+    other === undefined
+      ? `add a storage named ${name} to it`
+      : `the volume goes to ${name}; change storageName before you apply it, if that lacks the room`;
+  options.say(`the Cluster has no storage ${quoted(id)}; ${remedy}`);
+  return { name };
+}
+
+function tellOfZvol({ file, options }: Drive, wanted: string, { dataset }: Pick<StorageSpec, "dataset">): void {
+  const [name = "", base] = file
+    .slice(file.indexOf(":") + 1)
+    .split("/")
+    .reverse();
+  if (base !== undefined)
+    options.say(`the zvol is a clone of ${quoted(base)}, which must stay for as long as it exists`);
+  if (name !== wanted)
+    options.say(
+      `the zvol needs another name. With the machine off, on each host that has it: zfs rename ${shellWord(`${dataset}/${name}`)} ${dataset}/${wanted}`,
+    );
+}
+
+/** A guest waits while a disk is larger than its volume's size. */
+function sizeOf({ options }: Drive): string {
+  const bytes = bytesOfSize(options.text("size")) ?? 0;
+  if (bytes > 0 && bytes <= MAX_BYTES) return quantityOf(bytes);
+  options.say("its size is not known; write it into the volume, or run qm rescan and import again");
+  return "1Mi";
+}
+
+/** SATA needs no driver, and Linux names its disks as those on IDE and SCSI. */
+function busOf({ key, options }: Drive, scsi: string): string | undefined {
+  if (key.startsWith("virtio")) return undefined;
+  if (key.startsWith("scsi") && scsi.startsWith("virtio-scsi")) return "SCSI";
+  if (!key.startsWith("sata"))
+    options.say(
+      `the disk moves from ${key.startsWith("ide") ? "IDE" : `the controller ${quoted(scsi)}`} to SATA; the guest must boot with its AHCI driver`,
+    );
+  return "SATA";
+}

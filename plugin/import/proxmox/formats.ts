@@ -1,0 +1,88 @@
+/** The formats of the files in /etc/pve, as the manual of Proxmox VE describes them. Each takes any text. Pure. */
+import { utf8OrLatin } from "../files.ts";
+import type { Notices, Place } from "../manifests.ts";
+import { type Entry, Settings } from "./settings.ts";
+
+/** A file of lines `key: value`, as guests and the data center have. */
+export interface KeyFile {
+  readonly settings: Settings;
+  /** The comments before the first section, decoded. */
+  readonly notes: string;
+  /** The lines `lxc.*` of a container, whose keys may repeat. */
+  readonly raw: readonly Entry[];
+  /** Snapshots, pending changes and the like. */
+  readonly sections: readonly { readonly name: string; readonly place: Place; readonly entries: Entry[] }[];
+}
+
+export function parseKeyFile(file: string, text: string, notices: Notices): KeyFile {
+  const [entries, raw]: [Entry[], Entry[]] = [[], []];
+  const comments: string[] = [];
+  const sections: KeyFile["sections"][number][] = [];
+  for (const { line, content } of linesOf(text)) {
+    const section = sections.at(-1);
+    const [, name] = /^\[(.+)\]$/.exec(content) ?? [];
+    const [, key, value = ""] =
+      /^([a-z][\w-]*)\s*:(.*)$/is.exec(content) ?? /^(lxc\.[\w.-]+)\s*[:=](.*)$/s.exec(content) ?? [];
+    if (content.startsWith("#")) {
+      if (section === undefined) comments.push(percentDecoded(content.slice(1)));
+    } else if (name !== undefined) sections.push({ name, place: { file, line }, entries: [] });
+    else if (key === undefined) notices.add({ file, line }, 'not a line "key: value", and is left out; correct it');
+    else (section?.entries ?? (key.startsWith("lxc.") ? raw : entries)).push({ key, value: value.trim(), line });
+  }
+  return { settings: new Settings({ file }, entries, notices), notes: comments.join("\n"), raw, sections };
+}
+
+/** A header `type: id`, with lines `key value` below it. */
+export interface Section {
+  readonly type: string;
+  readonly id: string;
+  readonly settings: Settings;
+}
+
+/** Of two sections with one id, the later one counts. */
+export function parseSections(file: string, text: string | undefined, notices: Notices): Section[] {
+  const found = new Map<string, { type: string; id: string; line: number; entries: Entry[] }>();
+  let entries: Entry[] | undefined;
+  for (const { line, content } of linesOf(text ?? "")) {
+    if (content.startsWith("#")) continue;
+    // Not by its indentation, which is lost when a file is pasted.
+    const [, type, id = ""] = /^([a-z][\w-]*):\s*(\S+)$/i.exec(content) ?? [];
+    const [, key, value = ""] = /^([a-z][\w-]*)(?:\s(.*))?$/is.exec(content) ?? [];
+    if (type !== undefined) {
+      const before = found.get(id);
+      if (before !== undefined)
+        notices.add({ file, line: before.line }, `${id} is defined again on line ${line}, and that counts; remove one`);
+      entries = [];
+      found.set(id, { type, id, line, entries });
+    } else if (key !== undefined && entries !== undefined) entries.push({ key, value: value.trim(), line });
+    else {
+      notices.add({ file, line }, 'neither "type: id" nor a setting below one, and is left out; correct it');
+      // The settings below a damaged header are not those of the section before it.
+      if (/^\S+:/.test(content)) entries = undefined;
+    }
+  }
+  return [...found.values()].map(({ line, entries, ...header }) => ({
+    ...header,
+    settings: new Settings({ file, line }, entries, notices),
+  }));
+}
+
+/** Those that are not empty, without blanks around them. */
+export function linesOf(text: string): { line: number; content: string }[] {
+  return text
+    .split("\n")
+    .flatMap((content, index) => (content.trim() === "" ? [] : { line: index + 1, content: content.trim() }));
+}
+
+/** A percent sign that begins no byte stays. */
+export function percentDecoded(text: string): string {
+  return text.replaceAll(/(?:%[0-9a-f]{2})+/gi, (run) => utf8OrLatin(Buffer.from(run.replaceAll("%", ""), "hex")));
+}
+
+/** `32G` and the like, which are binary. Undefined for another text. */
+export function bytesOfSize(text: string | undefined): number | undefined {
+  const [, number, unit = ""] = /^([0-9]{1,16}(?:\.[0-9]{1,16})?)([KMGT])?(?:i?B)?$/i.exec(text ?? "") ?? [];
+  return number === undefined
+    ? undefined
+    : Number(number) * 1024 ** ["", "K", "M", "G", "T"].indexOf(unit.toUpperCase());
+}

@@ -1,0 +1,190 @@
+/** The guests in the folders of the nodes. Pure. */
+import { MAX_GUEST_NAME } from "../machines.ts";
+import { type Manifest, quoted } from "../manifests.ts";
+import { labelOf, uniqueNames } from "../names.ts";
+import { describeContainer } from "./container.ts";
+import type { Context } from "./context.ts";
+import type { Volume } from "./disks.ts";
+import { type KeyFile, linesOf, parseKeyFile, percentDecoded } from "./formats.ts";
+import { finishMachine, machineOf } from "./machine.ts";
+import type { Settings } from "./settings.ts";
+import type { Storages } from "./storages.ts";
+
+export const POOL_LABEL = "quorate.dev/pool";
+const TAG_PREFIX = "tag.quorate.dev/";
+
+/** One that becomes a Guest. */
+export interface Guest {
+  readonly vmid: number;
+  readonly name: string;
+  readonly node: string;
+  readonly volumes: readonly Volume[];
+  /** The options of `startup`. */
+  readonly startup: Settings;
+  /** Backup jobs add theirs. */
+  readonly labels: Record<string, string>;
+}
+
+export interface Guests {
+  readonly taken: readonly Guest[];
+  /** The guest for an id in another file, such as `100` or `vm:100`; or else why there is none. */
+  find(id: string): Guest | string;
+  /** Call it when all others have read the guests. */
+  manifests(): Manifest[];
+}
+
+interface Config extends KeyFile {
+  readonly vmid: number;
+  readonly node: string;
+  readonly isContainer: boolean;
+  readonly isTemplate: boolean;
+  readonly wanted: string;
+}
+
+export function guestsOf(context: Context, storages: Storages): Guests {
+  const missing = new Map<number, string>();
+  const names = uniqueNames(configsOf(context, missing), MAX_GUEST_NAME, ({ wanted, vmid, isContainer }) => ({
+    wanted,
+    fallback: `${isContainer ? "ct" : "vm"}-${vmid}`,
+    suffix: String(vmid),
+  }));
+  const pools = poolsOf(context);
+  const taken = new Map<number, Guest>();
+  const manifests: (() => Manifest)[] = [];
+  for (const [config, name] of names) {
+    const { vmid, node, settings, wanted } = config;
+    const machine = config.isContainer
+      ? `this version runs no containers. Keep it on Proxmox VE, or move its service into a machine. It has: ${describeContainer(config)}`
+      : config.isTemplate
+        ? "it is a template. Upload its disk as a GuestImage, and keep the disk for as long as linked clones of it exist"
+        : machineOf(config, storages);
+    if (typeof machine === "string") {
+      const what = `${config.isContainer ? "container" : "machine"} ${vmid}`;
+      settings.drop(`${what}${wanted && ` (${quoted(wanted)})`} on ${node} is not taken over: ${machine}`);
+      missing.set(vmid, `${what} is not taken over`);
+      continue;
+    }
+    if (name !== wanted) settings.note("name", `${wanted === "" ? `machine ${vmid}` : quoted(wanted)} becomes ${name}`);
+    tellOfSections(config, context);
+    const startup = settings.options("startup", "order");
+    const labels = { ...tagsOf(settings), ...pools.get(vmid) };
+    const notes = context.notices.notes(
+      settings.place,
+      config.notes || percentDecoded(settings.text("description") ?? ""),
+    );
+    const spec = {
+      ...{ vmid, initialNodeName: node, source: { importedFrom: "Proxmox VE" } },
+      onBoot: settings.flag("onboot") || undefined,
+      startOrder: startup.integer("order", 0, 100_000),
+      startDelaySeconds: startup.integer("up", 0, 3600),
+      ...machine,
+    };
+    taken.set(vmid, { vmid, name, node, volumes: machine.volumes, startup, labels });
+    manifests.push(() => {
+      finishMachine(settings);
+      return { kind: "Guest", name, labels, notes, spec };
+    });
+  }
+  return {
+    taken: [...taken.values()],
+    find(id) {
+      const vmid = Number(/^(?:vm:|ct:)?([0-9]+)$/.exec(id)?.[1]);
+      return taken.get(vmid) ?? missing.get(vmid) ?? `guest ${quoted(id)} has no configuration`;
+    },
+    manifests: () => manifests.map((make) => make()),
+  };
+}
+
+/** By vmid. @param missing gets those that are left out, with the reason */
+function configsOf({ files, nodes, notices }: Context, missing: Map<number, string>): Config[] {
+  const configs = new Map<number, Config>();
+  for (const [file, text] of files) {
+    const [, folder = "", kind, id] = /^nodes\/([^/]+)\/(qemu-server|lxc)\/([0-9]+)\.conf$/.exec(file) ?? [];
+    if (id === undefined) continue;
+    const [vmid, node, twin] = [Number(id), nodes.get(folder), configs.get(Number(id))];
+    if (node === undefined) {
+      notices.add(
+        { file },
+        `guest ${vmid} is not taken over: ${quoted(folder)} is no node of the cluster. If it is still needed, move this file to the folder of the node that has its disks`,
+      );
+      missing.set(vmid, `guest ${vmid} is on a removed node`);
+    } else if (twin !== undefined)
+      notices.add(
+        { file },
+        `left out: ${twin.settings.place.file} has vmid ${vmid} too; remove the file that is out of date, and import again`,
+      );
+    else {
+      const parsed = parseKeyFile(file, text, notices);
+      const isContainer = kind === "lxc";
+      const wanted = parsed.settings.text(isContainer ? "hostname" : "name") ?? "";
+      configs.set(vmid, {
+        ...parsed,
+        vmid,
+        node,
+        isContainer,
+        isTemplate: parsed.settings.flag("template") === true,
+        wanted,
+      });
+    }
+  }
+  return [...configs.values()].sort((a, b) => a.vmid - b.vmid);
+}
+
+function tellOfSections({ sections, raw, settings }: Config, { notices }: Context): void {
+  for (const { line } of raw)
+    notices.add({ ...settings.place, line }, "a setting of LXC has no effect on a machine, and is left out");
+  for (const { name, place, entries } of sections) {
+    const value = (key: string) => entries.find((entry) => entry.key === key)?.value;
+    if (/^(pve:)?pending$/i.test(name)) {
+      const changes = entries.map(({ key, value }) =>
+        /^(cores|sockets|memory|delete)$/.test(key) ? `${key}: ${value}` : key,
+      );
+      if (changes.length > 0)
+        notices.add(place, `the pending changes (${changes.join(", ")}) are not applied; make them in the Guest`);
+    } else if (name.startsWith("special:")) {
+      // The other one is a cache of what cloud-init was last given.
+      if (name !== "special:cloudinit")
+        notices.add(place, `the section ${quoted(name)} is not taken over; let running tasks end, and import again`);
+    } else {
+      const memory = value("vmstate") === undefined ? "" : `, and its memory in ${quoted(value("vmstate") ?? "")}`;
+      notices.add(
+        place,
+        `snapshot ${quoted(name)} becomes no GuestSnapshot. Its data stay on the storage${memory}; delete it in Proxmox VE before, unless you need it`,
+      );
+    }
+  }
+}
+
+function tagsOf(settings: Settings): Record<string, string> {
+  const tags = uniqueNames(settings.list("tags"), 63, (tag) => ({ wanted: tag, fallback: "tag" }));
+  const labels = [...tags].map(([tag, mapped]) => {
+    const key = /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(tag) ? tag : mapped;
+    if (key !== tag) settings.note("tags", `${quoted(tag)} becomes the label ${TAG_PREFIX}${key}`);
+    return [`${TAG_PREFIX}${key}`, "true"];
+  });
+  return Object.fromEntries(labels);
+}
+
+/** The value of the label for a resource pool. */
+export function poolLabel(pool: string): string {
+  const value = pool.replaceAll("/", ".");
+  return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(value) ? value : labelOf(pool, 63);
+}
+
+/** The label of each guest that is in a resource pool. A line of user.cfg for one is `pool:NAME:COMMENT:VMIDS:STORAGES:`. */
+function poolsOf({ files, notices }: Context): Map<number, Record<string, string>> {
+  const lines = linesOf(files.get("user.cfg") ?? "");
+  const access = lines.find(({ content }) => !/^(pool:|user:root@pam:|#)/.test(content));
+  if (access !== undefined)
+    notices.add(
+      { file: "user.cfg", line: access.line },
+      'users, groups, tokens and permissions are not taken over; bind the roles of Quorate (docs/install.md, "Roles")',
+    );
+  const members = lines.flatMap(({ content }) => {
+    const [type, name = "", , vmids = ""] = content.split(":");
+    return type === "pool"
+      ? vmids.split(",").map((vmid) => [Number(vmid), { [POOL_LABEL]: poolLabel(name) }] as const)
+      : [];
+  });
+  return new Map(members);
+}

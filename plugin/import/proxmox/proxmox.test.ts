@@ -1,0 +1,359 @@
+import assert from "node:assert/strict";
+import { cp, mkdir, mkdtemp, rm, symlink, truncate, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { loadAll } from "js-yaml";
+import { validate } from "../../../crds/testing/validate.ts";
+import { LONG } from "../../../lib/testing/long.ts";
+import { fc } from "../../../lib/testing/properties.ts";
+import { Notices, objectOf, yamlOf } from "../manifests.ts";
+import { uniqueNames } from "../names.ts";
+import { damagedTrees, imported, SAMPLE, TESTDATA, VERSION_9 } from "../testing/trees.ts";
+import { parseKeyFile, parseSections } from "./formats.ts";
+import { importProxmox, readTree } from "./index.ts";
+
+function resultOf(files, timeZone?: string) {
+  const { manifests, notices } = imported(files, timeZone);
+  const objects = loadAll(yamlOf(manifests));
+  const all = (kind) => objects.filter((object) => object.kind === kind);
+  const specs = (kind) => Object.fromEntries(all(kind).map(({ metadata, spec }) => [metadata.name, spec]));
+  const told = (...patterns) => {
+    for (const pattern of patterns)
+      assert.ok(
+        notices.some((line) => pattern.test(line)),
+        `${pattern} in\n${notices.join("\n")}`,
+      );
+  };
+  return { all, specs, told, text: JSON.stringify([objects, notices]) };
+}
+
+describe("a tree of versions 6 and 7", () => {
+  const { all, specs, told } = resultOf(SAMPLE, "Europe/Berlin");
+
+  it("gives the cluster with its nodes and storages", () => {
+    const zvols = { type: "ZFS", volumeFormat: "Block" };
+    assert.deepEqual(specs("Cluster").grove, {
+      clusterName: "Grove",
+      links: [
+        { number: 0, priority: 5 },
+        { number: 1, priority: 20 },
+      ],
+      crypto: { cipher: "AES256", hash: "SHA256" },
+      tokenMilliseconds: 3000,
+      storages: [
+        { name: "local-zfs", dataset: "rpool/data", ...zvols },
+        { name: "tank-hdd", dataset: "tank", nodeNames: ["birch", "alder"], ...zvols },
+        { name: "filer", type: "Directory", path: "/mnt/pve/filer", shared: true },
+      ],
+      replication: { hostBandwidth: "100Mi" },
+      migration: { type: "Insecure", network: "198.51.100.0/24" },
+      ha: { shutdownPolicy: "Failover", maxWorkers: 2 },
+    });
+    assert.deepEqual(
+      Object.entries(specs("ClusterNode")).map(([name, { nodeId, links }]) => `${name} ${nodeId} ${links[1].address}`),
+      ["cedar 4 198.51.100.13", "alder 1 198.51.100.11", "birch 2 198.51.100.12"],
+    );
+    told(
+      /^datacenter.cfg:5: .*corosync's preferred link/,
+      /^storage.cfg:17: .*lvmthin/,
+      /^storage.cfg:23: .*does not mount/,
+    );
+  });
+
+  it("gives each machine as it is before its first section", () => {
+    const guests = specs("Guest");
+    const summary = ([name, { vmid, initialNodeName, resources, volumes }]) =>
+      [
+        name,
+        vmid,
+        initialNodeName,
+        resources.cpu,
+        resources.memory,
+        ...volumes.map((v) => `${v.name}@${v.storageName}:${v.size}:${v.image ?? "in place"}`),
+      ].join(" ");
+    assert.deepEqual(Object.entries(guests).map(summary), [
+      "www1 100 alder 4 4Gi disk-0@local-zfs:32Gi:in place",
+      "db-example-org 101 birch 4 12000Mi disk-1@local-zfs:16Gi:in place disk-0@tank-hdd:1Ti:in place",
+      "office-win 102 cedar 4 8Gi sata0@local-zfs:80Gi:vm-102-sata0",
+      "vm-103 103 alder 1 512Mi virtio0@filer:4608Mi:vm-103-virtio0",
+      "www1-104 104 alder 2 2Gi disk-0@local-zfs:10444Mi:in place",
+    ]);
+    for (const { source, vmid, machine } of Object.values(guests))
+      assert.deepEqual(
+        [source, machine.uuid],
+        [{ importedFrom: "Proxmox VE" }, `a0000000-0000-4000-8000-000000000${vmid}`],
+      );
+    const { onBoot, startOrder, startDelaySeconds, volumes, machine } = guests["db-example-org"];
+    assert.deepEqual(
+      [onBoot, startOrder, startDelaySeconds, machine.cpuModel, machine.agent],
+      [true, 1, 60, "host", "Enabled"],
+    );
+    assert.deepEqual(
+      volumes.map(({ bus, bootOrder, replicate }) => [bus, bootOrder, replicate]),
+      [
+        ["SCSI", 1, undefined],
+        ["SCSI", undefined, false],
+      ],
+    );
+    assert.deepEqual(machine.networks, [
+      { name: "net0", bridge: "vmbr0", macAddress: "00:00:5e:00:53:11", vlan: 20 },
+      { name: "net1", bridge: "vmbr1", macAddress: "00:00:5e:00:53:12" },
+    ]);
+    const windows = guests["office-win"].machine;
+    assert.deepEqual(
+      [windows.operatingSystem, windows.firmware, windows.networks[0].model, windows.cdDrives],
+      ["Windows", "UEFI", "E1000e", [{ name: "ide2", image: "guest-drivers", bootOrder: 2 }]],
+    );
+    const { networks, cloudInit } = guests["www1-104"].machine;
+    assert.deepEqual(
+      [networks[0].address, networks[0].gateway, cloudInit.user, cloudInit.nameservers, cloudInit.sshKeys[1]],
+      ["192.0.2.104/24", "192.0.2.1", "keeper", ["192.0.2.53"], "ssh-ed25519 NOT+A/KEY two@example.org"],
+    );
+    assert.equal(
+      all("Guest")[0].metadata.annotations["quorate.dev/notes"],
+      "Shop front: https://shop.example.org\n\nGrüße, 100% hand-made",
+    );
+  });
+
+  it("tells what stays behind, with file and line", () => {
+    told(
+      /100.conf:42: snapshot "with_ram".*vm-100-state-with_ram/,
+      /101.conf:23: .*pending changes \(cores: 6, delete: net1, memory: 16384\)/,
+      /101.conf:20: unused0/,
+      /101.conf:9: net1 mtu/,
+      /101.conf:1: .*cannot fail over: volume disk-0/,
+      /102.conf:17: usb0/,
+      /200.conf:1: container 200 .* not taken over.* unprivileged debian.*ip=192.0.2.53\/24.*order=0/,
+      /201.conf:1: container 201 .*: privileged.*limited to 1.5.*the host's \/srv\/films.*no limit.*lxc.mount.entry, lxc.cap.drop/,
+      /^ha\/resources.cfg:15: .*"150" has no configuration/,
+      /^replication.cfg:27: .*being removed/,
+    );
+  });
+
+  it("gives HA, replication and backups", () => {
+    assert.deepEqual(specs("HAResource"), {
+      www1: { state: "Started", groupName: "front" },
+      "db-example-org": {
+        state: "Started",
+        groupName: "with-tank",
+        maxRestarts: 3,
+        maxRelocations: 0,
+        stopTimeoutSeconds: 300,
+      },
+      "vm-103": { state: "Stopped" },
+    });
+    const group = ({ nodes, enforcement, failback }) =>
+      `${nodes.map(({ name, priority }) => name + priority)} ${enforcement} ${failback}`;
+    assert.deepEqual(Object.values(specs("HAGroup")).map(group), [
+      "birch1,alder2,cedar0 Preferred Automatic",
+      "alder0,birch0 Required Never",
+      "cedar0 Preferred Automatic",
+    ]);
+    const job = ([name, { schedule, timeZone, bandwidth, suspend }]) =>
+      [name, schedule, timeZone, bandwidth, suspend].filter(Boolean).join("|");
+    assert.deepEqual(Object.entries(specs("ReplicationJob")).map(job), [
+      "www1.birch|*/5|Europe/Berlin",
+      "www1.cedar|*/15|Europe/Berlin",
+      "db-example-org.alder|mon..fri 7..18:00/15|Europe/Berlin|12500k",
+      "www1-104.birch|weekly|Europe/Berlin|true",
+    ]);
+    const common = { storeName: "filer", timeZone: "Europe/Berlin" };
+    const label = { "backup.quorate.dev/vzdump-1": "true" };
+    assert.deepEqual(Object.values(specs("BackupPolicy")), [
+      { ...common, guestSelector: {}, schedule: "sat 02:00", retention: { last: 2, weekly: 4 } },
+      { ...common, guestSelector: { matchLabels: label }, schedule: "mon,wed,fri 1:15", retention: { last: 3 } },
+    ]);
+    assert.deepEqual(
+      all("Guest").flatMap(({ metadata }) => (metadata.labels ? [metadata.name, metadata.labels] : [])),
+      ["db-example-org", label],
+    );
+    assert.deepEqual(specs("BackupStore").filer.folder, { path: "/mnt/pve/filer/quorate" });
+  });
+});
+
+describe("a tree of version 9", () => {
+  const { all, specs, told, text } = resultOf(VERSION_9);
+
+  it("gives rules, and turns a job round after a failover", () => {
+    assert.deepEqual(specs("HARule"), {
+      "ha-rule-1": {
+        nodeAffinity: {
+          guestNames: ["on"],
+          nodes: [
+            { name: "alder", priority: 1 },
+            { name: "birch", priority: 0 },
+          ],
+          enforcement: "Required",
+        },
+      },
+      "not-cedar": {
+        enabled: false,
+        nodeAffinity: { guestNames: ["1e3"], nodes: [{ name: "alder" }, { name: "birch" }], enforcement: "Preferred" },
+      },
+      apart: { guestAffinity: { affinity: "Apart", guestNames: ["on", "1e3"] } },
+    });
+    assert.deepEqual(specs("HAResource"), { on: { state: "Started", failback: "Never" }, "1e3": { state: "Ignored" } });
+    assert.deepEqual(specs("ReplicationJob"), {
+      "1e3.alder": { guestName: "1e3", targetNodeName: "alder", schedule: "22:30", transfer: { type: "Insecure" } },
+    });
+    told(/rules.cfg:\d+: rule together is left out/, /302.conf:1: .*"gone" is no node/, /--time-zone/);
+  });
+
+  it("gives a machine with Secure Boot, tags and two disks of one name", () => {
+    const { volumes, machine, resources } = specs("Guest").on;
+    assert.deepEqual(
+      volumes.map(({ name, size, bootOrder }) => [name, size, bootOrder]),
+      [
+        ["disk-0", "1536Mi", 2],
+        ["disk-0-scsi1", "4Gi", 1],
+      ],
+    );
+    assert.deepEqual(
+      [resources.memory, machine],
+      [
+        "8Gi",
+        {
+          ...{
+            operatingSystem: "Windows",
+            machineType: "pc-q35-9.2",
+            firmware: "UEFI",
+            secureBoot: "Enabled",
+            tpm: "Enabled",
+            agent: "Enabled",
+          },
+          networks: [{ name: "net0", bridge: "vmbr0", macAddress: "bc:24:11:00:00:01" }],
+        },
+      ],
+    );
+    assert.deepEqual(all("Guest")[0].metadata.labels, {
+      ...{ "tag.quorate.dev/web": "true", "tag.quorate.dev/c": "true", "tag.quorate.dev/Team_A": "true" },
+      ...{ "quorate.dev/pool": "Prod.web", "backup.quorate.dev/rest": "false" },
+    });
+    told(
+      /zfs rename hdd\/vm-300-disk-0 hdd\/vm-300-disk-0-scsi1$/,
+      /:16: scsi2: .*disk of the host/,
+      /:20: brand-new: not taken over/,
+      /:12: net1: .*disconnected/,
+      /machine viommu/,
+    );
+  });
+
+  it("gives the data center's settings and backup jobs, and prints no password", () => {
+    const { guestIds, migration, ha, storages } = specs("Cluster").grove;
+    assert.deepEqual(
+      [guestIds, migration, ha, storages.map(({ name }) => name)],
+      [
+        { lower: 1000, upper: 2000 },
+        { type: "Secure", network: "203.0.113.0/24" },
+        { scheduler: { mode: "Static", rebalanceOnStart: true } },
+        ["fast", "slow"],
+      ],
+    );
+    const { nightly, rest } = specs("BackupPolicy");
+    assert.deepEqual(
+      [nightly.guestSelector, nightly.suspend, nightly.retention],
+      [{ matchLabels: { "quorate.dev/pool": "Prod.web" } }, true, undefined],
+    );
+    assert.deepEqual(rest.guestSelector.matchExpressions, [
+      { key: "backup.quorate.dev/rest", operator: "NotIn", values: ["false"] },
+    ]);
+    told(/write a BackupStore named vault/, /realm-sync/, /cipassword/, /http_proxy/);
+    assert.doesNotMatch(text, /hunter2/);
+  });
+});
+
+it("a host that is in no cluster is a cluster of one", () => {
+  const { specs, told } = resultOf({ "nodes/PVE/qemu-server/100.conf": "scsi0: local-lvm:vm-100-disk-0,size=8G\n" });
+  assert.deepEqual(
+    [Object.keys(specs("ClusterNode")), specs("Guest")["vm-100"].volumes[0].storageName],
+    [["pve"], "local-lvm"],
+  );
+  told(/^corosync.conf:1: there is no such file/, /add a storage named local-lvm/);
+});
+
+describe("the files", () => {
+  const resultIn = async (folder) => importProxmox(await readTree(folder), { wallMs: 0 });
+  const inCopy = async (work) => {
+    const folder = await mkdtemp(join(tmpdir(), "pve-"));
+    await cp(join(TESTDATA, "proxmox"), folder, { recursive: true });
+    await work(folder).finally(() => rm(folder, { recursive: true }));
+  };
+
+  it("give the same result however they were saved, and with the links of a host", () =>
+    inCopy(async (folder) => {
+      const clean = await resultIn(folder);
+      await symlink("nodes/alder", join(folder, "local"));
+      for (const kind of ["qemu-server", "lxc"]) await symlink(`nodes/alder/${kind}`, join(folder, kind));
+      await mkdir(join(folder, "priv"));
+      for (const saved of [
+        (text) => text.replaceAll("\n", "\r\n"),
+        (text) => `\ufeff${text}`,
+        (text) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+        (text) => text.replaceAll("\n", " \n").replaceAll("\t", "    ").trimEnd(),
+      ]) {
+        for (const [path, text] of Object.entries(SAMPLE)) await writeFile(join(folder, path), saved(text));
+        const { manifests, notices } = await resultIn(folder);
+        assert.deepEqual([yamlOf(manifests), notices], [yamlOf(clean.manifests), clean.notices]);
+      }
+    }));
+
+  it("that are not read are told, and one that is too large or no file is refused", () =>
+    inCopy(async (folder) => {
+      await mkdir(join(folder, "firewall"));
+      await writeFile(join(folder, "firewall/100.fw"), "[RULES]\n");
+      assert.match(
+        (await resultIn(folder)).notices.join("\n"),
+        /^firewall\/100.fw:1: not read; Quorate has no firewall/m,
+      );
+      await assert.rejects(readTree(join(folder, "ha")), /neither corosync.conf nor/);
+      await truncate(join(folder, "storage.cfg"), 2 ** 20 + 1);
+      await assert.rejects(readTree(folder), /storage.cfg has 1048577 bytes, and may have 1 MiB/);
+      await mkdir(join(folder, "ha/rules.cfg"));
+      await assert.rejects(readTree(folder), /rules.cfg is no regular file/);
+    }));
+});
+
+describe("properties", () => {
+  it("a damaged tree gives valid objects of different names", () => {
+    const holds = (files) => {
+      const { manifests, notices } = imported(files);
+      for (const manifest of manifests) assert.deepEqual(validate(manifest.kind, objectOf(manifest)), []);
+      assert.equal(new Set(manifests.map(({ kind, name }) => `${kind}/${name}`)).size, manifests.length);
+      assert.ok(notices.every((line) => !line.includes("\n")));
+    };
+    fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 5000 : 50 });
+  });
+
+  it("each line of any text is a comment, a section, or is told while nobody reads it", () => {
+    const line = fc.oneof(
+      fc.stringMatching(/^\t?[a-c]{1,2}[: ]{1,2}[a-c,=]{0,3}$/),
+      fc.stringMatching(/^[^\n#[]{0,8}$/),
+    );
+    const holds = (lines) => {
+      const text = lines.map((each, index) => (each.trim() === "" ? each : `${each}${index}`)).join("\n");
+      const expected = lines.flatMap((each, index) => (each.trim() === "" ? [] : index + 1));
+      const told = (notices) => [...new Set(notices.lines().map((each) => Number(each.split(":")[1])))];
+      const [keys, sections] = [new Notices(), new Notices()];
+      parseKeyFile("f", text, keys).settings.finish({ advice: {} });
+      for (const { settings } of parseSections("f", text, sections)) {
+        settings.say("a section");
+        settings.finish({ advice: {} });
+      }
+      assert.deepEqual([told(keys), told(sections)], [expected, expected]);
+    };
+    fc.assert(fc.property(fc.array(line), holds));
+  });
+
+  it("any names become valid and different ones", () => {
+    const name = fc.oneof(fc.stringMatching(/^[aA._-]{0,3}(-[23])?$/), fc.string({ unit: "grapheme", maxLength: 20 }));
+    const holds = (wanted) => {
+      const names = [
+        ...uniqueNames([...wanted.keys()], 8, (index) => ({ wanted: wanted[index], fallback: "a" })).values(),
+      ];
+      assert.equal(new Set(names).size, wanted.length);
+      for (const each of names) assert.match(each, /^[a-z0-9]([a-z0-9-]{0,6}[a-z0-9])?$/);
+    };
+    fc.assert(fc.property(fc.array(name), holds));
+  });
+});

@@ -1,0 +1,151 @@
+/** Settings that know which of them were read, so that none is dropped without a notice. Pure. */
+import { type Notices, type Place, quoted } from "../manifests.ts";
+
+export interface Entry {
+  readonly key: string;
+  readonly value: string;
+  readonly line: number;
+}
+
+/** For the settings that nobody has read, by key without its number. An option of a setting is `key.option`, or `.option` of any. */
+export interface Leftovers {
+  /** What to do instead. */
+  readonly advice: Readonly<Record<string, string>>;
+  /** Values that are as if the setting were absent. */
+  readonly defaults?: Readonly<Record<string, string>>;
+}
+
+const [YES, NO] = [/^(1|on|yes|true)$/i, /^(0|off|no|false)$/i];
+
+export class Settings {
+  readonly place: Place;
+  readonly #notices: Notices;
+  readonly #entries = new Map<string, Entry>();
+  readonly #read = new Set<string>();
+  readonly #children = new Map<string, Settings>();
+  /** The key whose options these are. */
+  readonly #parent: string | undefined;
+
+  constructor(place: Place, entries: readonly Entry[], notices: Notices, parent?: string) {
+    this.place = place;
+    this.#notices = notices;
+    this.#parent = parent;
+    for (const entry of entries) {
+      const before = this.#entries.get(entry.key);
+      if (before !== undefined && before.value !== entry.value)
+        this.note(entry.key, `is set again on line ${entry.line}, and that value counts; remove one of them`);
+      this.#entries.set(entry.key, entry);
+    }
+    this.#read.clear();
+  }
+
+  /** In natural order: `scsi2` before `scsi10`. */
+  keys(pattern: RegExp): string[] {
+    return [...this.#entries.keys()].filter((key) => pattern.test(key)).sort(naturally);
+  }
+
+  text(key: string): string | undefined {
+    this.#read.add(key);
+    return this.#entries.get(key)?.value;
+  }
+
+  /** A list with commas, semicolons or blanks. */
+  list(key: string): string[] {
+    return [...new Set(this.text(key)?.match(/[^\s,;]+/g))];
+  }
+
+  /** A key without a value is true. */
+  flag(key: string): boolean | undefined {
+    const text = this.valid(key, (value) => value === "" || YES.test(value) || NO.test(value), "0 or 1");
+    return text === undefined ? undefined : !NO.test(text);
+  }
+
+  /** The nearest value within the bounds. */
+  integer(key: string, least: number, most: number): number | undefined {
+    const text = this.valid(key, (value) => /^-?[0-9]+$/.test(value), "a whole number");
+    if (text === undefined) return undefined;
+    const value = Math.min(Math.max(Number(text), least), most);
+    if (value !== Number(text))
+      this.note(key, `${quoted(text)} becomes ${value}, the nearest value that Quorate allows`);
+    return value;
+  }
+
+  decimal(key: string): number | undefined {
+    const text = this.valid(key, (value) => /^[0-9]{1,12}(\.[0-9]*)?$|^\.[0-9]+$/.test(value), "a number");
+    return text === undefined ? undefined : Number(text);
+  }
+
+  choice<T>(key: string, choices: Readonly<Record<string, T>>): T | undefined {
+    const text = this.valid(key, (value) => Object.hasOwn(choices, value), `one of ${Object.keys(choices).join(", ")}`);
+    return text === undefined ? undefined : choices[text];
+  }
+
+  /** @param wanted what it should be, for the notice */
+  valid(key: string, isValid: (text: string) => boolean, wanted: string): string | undefined {
+    const text = this.text(key);
+    if (text === undefined || isValid(text)) return text;
+    this.note(key, `${quoted(text)} is not ${wanted}, and is left out; correct it, or set the field in the manifest`);
+    return undefined;
+  }
+
+  /** The options in a value such as `local:vm-100-disk-0,size=8G`. @param bare the key of an option that is written without one */
+  options(key: string, bare = ""): Settings {
+    const known = this.#children.get(key);
+    if (known !== undefined) return known;
+    const { line = 1 } = this.#placeOf(key);
+    const entries = (this.text(key) ?? "").split(",").flatMap((untrimmed) => {
+      const option = untrimmed.trim();
+      const [, name = bare || option, value = bare && option] = /^([\w-]+)=(.*)$/s.exec(option) ?? [];
+      return option === "" ? [] : { key: name, value, line };
+    });
+    const child = new Settings(this.#placeOf(key), entries, this.#notices, key);
+    this.#children.set(key, child);
+    return child;
+  }
+
+  /** They need no counterpart. */
+  ignore(...keys: readonly string[]): void {
+    for (const key of keys) this.#read.add(key);
+  }
+
+  /** A notice at the line of the setting, which then counts as read. */
+  note(key: string, text: string): void {
+    this.#read.add(key);
+    const name = [this.#parent, key.slice(0, 80)].filter(Boolean).join(" ");
+    this.#notices.add(this.#placeOf(key), `${name}: ${text}`);
+  }
+
+  /** A notice of the whole, which stands for all its settings. */
+  drop(text: string): void {
+    this.ignore(...this.#entries.keys());
+    this.#children.clear();
+    this.say(text);
+  }
+
+  say(text: string): void {
+    this.#notices.add(this.place, this.#parent === undefined ? text : `${this.#parent}: ${text}`);
+  }
+
+  /** Tells of all that nobody has read. Their values are not shown: they may be passwords. */
+  finish(leftovers: Leftovers): void {
+    for (const { key, value } of this.#entries.values()) {
+      if (this.#read.has(key)) continue;
+      const stem = (name: string) => name.replace(/[0-9]+$/, "");
+      const names = this.#parent === undefined ? [key, stem(key)] : [`${stem(this.#parent)}.${key}`, `.${key}`];
+      const find = (table: Leftovers["advice"] = {}) => table[names.find((name) => Object.hasOwn(table, name)) ?? ""];
+      if (find(leftovers.defaults) === value) continue;
+      this.note(
+        key,
+        `not taken over; ${find(leftovers.advice) ?? "Quorate has no such setting, so check that you can do without it"}`,
+      );
+    }
+    for (const child of this.#children.values()) child.finish(leftovers);
+  }
+
+  #placeOf(key: string): Place {
+    const line = this.#entries.get(key)?.line;
+    return line === undefined ? this.place : { file: this.place.file, line };
+  }
+}
+
+const naturally = new Intl.Collator("en", { numeric: true }).compare;
