@@ -14,6 +14,7 @@ import { fence } from "./fence.ts";
 import { addFences } from "./fence-commands.ts";
 import { addHostConfig } from "./host-config-command.ts";
 import { addImages } from "./images/command.ts";
+import { addImporting } from "./import/index.ts";
 import { addMigrating } from "./migrate-command.ts";
 import { addReboot } from "./reboot/index.ts";
 import { addRecoveryPoints } from "./recovery-point-commands.ts";
@@ -212,21 +213,6 @@ function addRotating(top: Command): void {
     .command("rotate-key")
     .description("change the key that encrypts corosync's traffic, without a loss of quorum")
     .action(withConnection(async ({ client, namespace }) => print(`${await rotateKey(client, namespace)}\n`)));
-}
-
-function addImporting(top: Command): void {
-  top
-    .command("import")
-    .description("propose objects for a corosync cluster that others made; it prints them, and changes nothing")
-    .action(
-      withConnection(async ({ client, namespace }) => {
-        // It brings the membership controller with it, which no other command needs.
-        const { proposeImport } = await import("./import.ts");
-        const { manifests, next } = await proposeImport(client, namespace);
-        print(manifests);
-        tellProblem(next);
-      }),
-    );
 }
 
 interface AdoptOptions {

@@ -11,7 +11,8 @@ import {
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import { type GuestWatch, guestDefinition, StartRefused, vmidOf } from "../guests/index.ts";
+import { importDisks } from "../adoption/index.ts";
+import { type Guests, type GuestWatch, guestDefinition, StartRefused, vmidOf } from "../guests/index.ts";
 import type { VolumeRef } from "../storage/index.ts";
 import { runGuestQueue } from "./guest-queue.ts";
 import type { SnapshotParts } from "./parts.ts";
@@ -24,6 +25,7 @@ const ZVOL_BLOCK_BYTES = 16_384;
 
 export interface GuestSourcesOptions extends Omit<SnapshotParts, "claim" | "drivers" | "owner" | "sendLast"> {
   readonly guests: Pick<GuestWatch, "here" | "holds">;
+  readonly drivers: Pick<Guests, "provision">;
   /** Makes the volumes that `spec.source.backup` has. */
   readonly fromBackup: (guest: Guest, signal: AbortSignal) => Promise<Pick<Fill, "dataTime" | "filled">>;
 }
@@ -77,12 +79,12 @@ export class GuestSources {
 
   /** Call it before each start. @throws StartRefused while the guest's disks are being filled or restored */
   async requireDisks(guest: Guest): Promise<void> {
-    const { metadata, spec, status } = guest;
+    const { metadata, status } = guest;
     await requireNoRestore(this.#options.host, vmidOf(guest)).catch((error: unknown) => {
       throw new StartRefused("Restoring", classify(error).message);
     });
     const fill = this.#fills.get(metadata.uid ?? "");
-    if (fill?.isDone !== false && (spec.source === undefined || hadDisks(guest))) return;
+    if (fill?.isDone !== false && !lacksDisks(guest)) return;
     const why = status?.source?.message ?? "they are being filled";
     throw new StartRefused("SourceNotReady", `Guest "${metadata.name}" waits for its disks from spec.source: ${why}`);
   }
@@ -101,7 +103,7 @@ export class GuestSources {
     const guest = caches.guests().find(({ metadata }) => metadata.uid === uid);
     const fill = this.#fills.get(uid);
     if (guest === undefined) return fill && this.#forget(fill);
-    const isWanted = guest.spec.source !== undefined && guest.status?.nodeName === node && !hadDisks(guest);
+    const isWanted = guest.status?.nodeName === node && lacksDisks(guest);
     if (fill?.isDone === false) await this.#undo(fill);
     // Somebody keeps the clone of a drill.
     else if (fill?.isTemporary && guest.metadata.labels?.[DRILL_LABEL] === undefined)
@@ -133,6 +135,11 @@ export class GuestSources {
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
     const begun = { name, uid, volumes, isDone: false, isTemporary: labels?.[DRILL_LABEL] !== undefined };
+    // No record names these disks, so nothing ever undoes them.
+    if (guest.spec.source?.importedFrom !== undefined) {
+      const filled = await importDisks(guest, this.#options);
+      return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
+    }
     // Disks that no record explains may have been used, though a status from a backup does not know it.
     for (const ref of volumes)
       if ((await this.#storage(ref).inspect([ref]))[0]?.exists === true)
@@ -245,6 +252,12 @@ export class GuestSources {
     const object = { metadata: identityOf(guest), status: { source } };
     return executeApply(client, applyStatus(GUESTS, object, `${agentManager(node)}/source`));
   }
+}
+
+/** An imported machine may have no volume, and boot from a CD. */
+function lacksDisks(guest: Guest): boolean {
+  const { source, volumes = [] } = guest.spec;
+  return source !== undefined && !hadDisks(guest) && (source.importedFrom === undefined || volumes.length > 0);
 }
 
 function userOf({ uid }: Fill): string {

@@ -38,6 +38,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
 }
 
 const FEW_RUNS = replication("run", "removal", "guest-mark");
+const ADOPTION = ["agent/adoption/adoption.host.test.ts"];
 const MANY_RUNS = replication("cases", "copies", "killed");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
@@ -106,6 +107,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     env: { QUORATE_STORAGE: "btrfs" },
   },
   images: { about: "all formats of images, and downloads through a proxy", also: ["agent/images/images.host.test.ts"] },
+  adoption: { about: "datasets of Proxmox VE are adopted, and replicated by a difference", only: ADOPTION },
+  "zvol-adoption": {
+    about: "the same with zvols, on ZFS in the kernel",
+    only: ADOPTION,
+    env: { QUORATE_STORAGE: "zvol" },
+  },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },

@@ -3,7 +3,7 @@ import type { ClusterStorage, StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
-import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type { ActiveVolume, ExistingDisk, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { FULL_BELOW_BYTES } from "../health.ts";
@@ -20,6 +20,7 @@ import {
   TOOK_OVER_PROPERTY,
   ZfsCli,
 } from "./zfs-cli.ts";
+import { examineDisk } from "./zfs-existing.ts";
 import { blockFormat, fileFormat, fillZvol } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
 import { ZfsIncoming } from "./zfs-incoming.ts";
@@ -269,6 +270,10 @@ export class ZfsStorage implements StorageDriver {
       const job = replicaOf(properties);
       return { id, ...(guest === undefined ? {} : { guest }), ...(job === undefined ? {} : { replicaOf: job }) };
     });
+  }
+
+  examine(id: VolumeId): Promise<ExistingDisk> {
+    return examineDisk(this.#parts, this.#of(id));
   }
 
   async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
