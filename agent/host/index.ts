@@ -36,3 +36,4 @@ export {
 } from "./systemd.ts";
 export { acceptNoFollow, connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
 export { writeDifferences } from "./write-differences.ts";
+export { flushDisk } from "./flush-disk.ts";

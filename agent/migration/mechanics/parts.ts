@@ -3,7 +3,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
 import type { Carried, Guests, MachineSupport, RunningMachine } from "../../guests/index.ts";
-import type { Host } from "../../host/index.ts";
+import { flushDisk, type Host } from "../../host/index.ts";
 import type { Inventory } from "../../inventory/index.ts";
 import type { GuestMedia } from "../../owner/index.ts";
 import type { NodeReplication } from "../../replication/index.ts";
@@ -88,14 +88,10 @@ export function knownGuest({ guest, node }: LiveParts, name: string): Guest {
   return found;
 }
 
-/** QEMU flushes the disks while the guest stands still. That is quick only if the page cache holds little. */
-export async function keepFlushed(
-  { host, clock }: LiveParts,
-  paths: readonly string[],
-  signal: AbortSignal,
-): Promise<void> {
+/** Disks are flushed while the guest stands still. That is quick only if the page cache holds little. */
+export async function keepFlushed({ host, clock }: LiveParts, paths: readonly string[], signal: AbortSignal): Promise<void> {
   while (paths.length > 0 && !signal.aborted) {
-    await host.run("sync", ["--data", "--", ...paths], { timeoutMs: 60_000 }).catch(() => {});
+    for (const path of paths) await flushDisk(host, path);
     await clock.sleep(FLUSH_EVERY_MS, signal).catch(() => {});
   }
 }

@@ -9,6 +9,7 @@ import {
   StartRefused,
   vmidOf,
 } from "../../guests/index.ts";
+import { flushDisk } from "../../host/index.ts";
 import type { Channel } from "../../replication/index.ts";
 import type { Move } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
@@ -24,6 +25,9 @@ export class Receiver {
   readonly #ended = new AbortController();
   readonly #flushing = new AbortController();
   #target: MigrationTarget | undefined;
+  /** Of the disks that are not shared. */
+  #paths: readonly string[] = [];
+  #flushed: Promise<void> | undefined;
 
   constructor(parts: LiveParts, move: Move, guest: Guest) {
     this.#parts = parts;
@@ -44,18 +48,18 @@ export class Receiver {
     });
     this.#target = await drivers.live.receive(machine, local, { disks, media, signal });
     if (signal.aborted) this.close();
-    const cached = disks.filter(({ direct, volume }) => !direct && local.some((ref) => ref.volume === volume));
-    void keepFlushed(
-      this.#parts,
-      cached.map(({ path }) => path),
-      this.#flushing.signal,
-    );
+    // The source sends no flushes. A failed one is reported only once, so it must be remembered.
+    this.#paths = disks.filter(({ volume }) => local.some((ref) => ref.volume === volume)).map(({ path }) => path);
+    this.#flushed = keepFlushed(this.#parts, this.#paths, this.#flushing.signal);
+    this.#flushed.catch(() => {});
   }
 
+  /** The source asks for this when all its writes were answered. */
   async complete(): Promise<void> {
-    await this.#prepared().completed(this.#ended.signal);
-    this.#ended.signal.throwIfAborted();
+    const completed = this.#prepared().completed(this.#ended.signal);
     this.#flushing.abort();
+    await Promise.all([completed, this.#flushed, ...this.#paths.map((path) => flushDisk(this.#parts.host, path))]);
+    this.#ended.signal.throwIfAborted();
   }
 
   async stream(name: string): Promise<(channel: Channel) => Promise<void>> {

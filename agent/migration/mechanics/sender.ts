@@ -5,7 +5,7 @@ import type { Relay, RunningMachine } from "../../guests/index.ts";
 import { RateLimit } from "../../replication/index.ts";
 import { inspectVolumes, type VolumeRef } from "../../storage/index.ts";
 import type { Limits, Move, Progress, SendOptions } from "../types.ts";
-import { carriedVolumes, incomingOf, type LiveParts, type Setup, storageOf } from "./parts.ts";
+import { carriedVolumes, incomingOf, keepFlushed, type LiveParts, type Setup, storageOf } from "./parts.ts";
 
 /** Beyond its limit of downtime, a guest waits this long for the target. Then the move fails. */
 const PAUSE_MARGIN_MS = 10_000;
@@ -19,6 +19,7 @@ export class Sender {
   readonly #guest: Guest;
   readonly #options: SendOptions;
   readonly #ended = new AbortController();
+  readonly #paused = new AbortController();
   #release = () => {};
   readonly #bytes = { run: 0, mirrors: 0, memory: 0 };
   #pausedAt: number | undefined;
@@ -76,11 +77,15 @@ export class Sender {
     reached("replicated");
     await drivers.live.reserve(key);
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
-    await this.#options.prepare({ machine, versions, seed: seed && gzipSync(seed).toString("base64") } satisfies Setup);
+    const setup: Setup = { machine, versions, seed: seed && gzipSync(seed).toString("base64") };
+    const [cached] = await Promise.all([this.#cachedDisks(machine), this.#options.prepare(setup)]);
+    // QEMU flushes them itself, and hears of their errors.
+    keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
     reached("prepared");
     const done = new AbortController();
     const onStop = () => {
       this.#pausedAt = clock.elapsedMs();
+      this.#paused.abort();
       reached("paused");
       this.#tell("Switchover", 0);
       const waitMs = downtimeMs + PAUSE_MARGIN_MS;
@@ -144,6 +149,12 @@ export class Sender {
     const lacking = this.copied.filter((ref) => copies.some(({ id, exists }) => id.volume === ref.volume && !exists));
     const sizes = await Promise.all(lacking.map((ref) => incomingOf(this.#parts, ref).usedBytes(ref)));
     return sizes.reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  async #cachedDisks({ definition: { volumes, uid } }: RunningMachine): Promise<string[]> {
+    const disks = volumes.filter(({ isState }) => !isState);
+    const active = await Promise.all(disks.map((ref) => storageOf(this.#parts, ref).activate(ref, uid)));
+    return active.flatMap(({ path, direct }) => (direct ? [] : path));
   }
 
   #relay(): Relay {

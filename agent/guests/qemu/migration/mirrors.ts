@@ -71,7 +71,8 @@ export async function connectMirror(
 ): Promise<void> {
   const link = named("link", node);
   const server = { type: "unix", path: socket };
-  await qmp.run("blockdev-add", { driver: "nbd", "node-name": link, server, export: node, discard: "unmap" });
+  const options = { discard: "unmap", cache: { "no-flush": true } };
+  await qmp.run("blockdev-add", { driver: "nbd", "node-name": link, server, export: node, ...options });
   if (!isHeld) return startMirror(qmp, node, link, "full");
   await qmp.run("blockdev-reopen", { options: [out(node, link)] });
   await qmp.run("blockdev-del", { "node-name": named("null", node) });
@@ -87,7 +88,10 @@ export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   return Math.max(dirty, ...jobs.map((job) => job["total-progress"] - job["current-progress"]));
 }
 
-/** Sends the rest while the guest stands still. Afterwards it is on the target's stable storage: closing a link flushes it. */
+/**
+ * Sends the rest while the guest stands still. The target flushes it. The links stay open until the target has stopped its server: QEMU 7.2 aborts
+ * when a client leaves a disk that has an I/O thread.
+ */
 export async function finishMirrors(
   qmp: MigrationMonitor,
   disks: readonly DiskNode[],
@@ -103,13 +107,6 @@ export async function finishMirrors(
     if (failed !== undefined || jobs.length !== disks.length) throw mirrorFailed(failed);
     return jobs.every(({ status }) => status === "concluded");
   }, signal);
-  await Promise.all(
-    disks.flatMap(({ node }) => [
-      qmp.run("job-dismiss", { id: named("job", node) }),
-      qmp.run("blockdev-del", { "node-name": named("out", node) }),
-      qmp.run("blockdev-del", { "node-name": named("link", node) }),
-    ]),
-  );
 }
 
 /** Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be cancelled. */
