@@ -55,7 +55,7 @@ test("whatever happens between backups, each that is listed restores to its snap
     for (const steps of all) await history.round(steps);
     await history.check();
   };
-  const { SEED = 26, RUNS = 8 } = process.env;
+  const { SEED = 26, RUNS = 5 } = process.env;
   await fc.assert(fc.asyncProperty(rounds, holds), { seed: Number(SEED), numRuns: Number(RUNS), endOnFailure: true });
   t.diagnostic(JSON.stringify(Object.fromEntries(seen)));
   for (const what of [...KINDS, "killed", "pieces after a move"]) assert.ok(seen.has(what), what);

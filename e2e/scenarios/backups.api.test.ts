@@ -114,7 +114,9 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       },
       fromBackup: (guest, signal) => agent.fill(guest, signal),
     });
-    const agent: NodeBackups = new NodeBackups({ ...parts, sets: snapshots.sets, restic: await resticBinary() });
+    const script = `#!/bin/sh\nexec ${await resticBinary()} "$@" $(cat /run/limit 2>/dev/null)\n`;
+    await host.writeFileAtomic("/run/restic", script, { mode: 0o755 });
+    const agent: NodeBackups = new NodeBackups({ ...parts, sets: snapshots.sets, restic: "/run/restic" });
     const key = { namespace, name: nodeLeaseName(node) };
     let lease = await createLease(client, key, { holder: `${node}/boot-1`, durationSeconds: 10 });
     const renew = async () => {
@@ -239,12 +241,14 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     assert.deepEqual(digests(), later);
   });
 
-  it("are restored as a new guest on another kind of storage", async () => {
+  it("are restored as a new guest on another kind of storage, with rate and remaining time", async () => {
     await assert.rejects(plugin("restore", "first"), /exists/);
+    await sh("echo --limit-download=700 >/run/limit");
     const restored = plugin("restore", "first", "--as", "twin", "--storage", "plain");
     await Promise.race([restored, until("the Guest", () => admin.get(GUESTS, { namespace, name: "twin" }))]);
     await setStatus("twin", { nodeName: node, vmid: 101 });
-    await restored;
+    assert.match(await restored, /Running: .* MiB.*\/s.*left/);
+    await sh("rm /run/limit");
     assert.deepEqual(
       volumes.map(({ name }) => digestOf(machine.host, `/srv/plain/vm-101-${name}/disk.raw`)),
       first,

@@ -176,19 +176,25 @@ describe("a machine is backed up", { skip }, () => {
     assert.equal(findCondition(await store("folder"), "Verified")?.status, "True");
   });
 
-  it("with only the changes after a move that it had to wait for, and after a failover", async (t) => {
+  it("during a move, and with only the changes after it and after a failover", async (t) => {
     const { lab, installed } = scene();
-    await installed.kubectl(["delete", "backuppolicy", "often"]);
+    await installed.kubectl(["delete", "backuppolicy", "often", "--ignore-not-found"]);
     await plugin(installed, "start", "web1");
-    await inWeb1("echo moved >/data/note; sync");
-    const backUp = async (name: string, node: string) => {
-      await installed.apply({ kind: "Backup", metadata: { name }, spec: { guestName: "web1", storeName: "s3" } });
+    await inWeb1("true");
+    const begin = (name: string, more = {}) =>
+      installed.apply({ kind: "Backup", metadata: { name }, spec: { guestName: "web1", storeName: "s3", ...more } });
+    const endsOn = async (name: string, node: string) => {
       const ended = async () => (await backups(installed)).find((one) => one.metadata.name === name && hasEnded(one));
       const { status = {} } = (await until(`Backup ${name}`, ended)) ?? {};
       t.diagnostic(JSON.stringify(status));
       assert.deepEqual([status.phase, status.nodeName], ["Completed", node]);
       assert.ok((status.readBytes ?? Infinity) < (status.diskBytes ?? 0) / 4);
     };
+    await begin("base");
+    await until("the base", async () => hasEnded(await installed.get<Backup>("backup", "base")));
+    await inWeb1("head -c 3000000 /dev/urandom >/data/bulk; sync");
+    await begin("slow", { bandwidth: "100k" });
+    await until("its progress", async () => (await installed.get<Backup>("backup", "slow")).status?.progress);
     await installed.apply({
       kind: "Migration",
       metadata: { name: "away" },
@@ -198,12 +204,16 @@ describe("a machine is backed up", { skip }, () => {
       const { nodeName, targetNodeName } = (await installed.resource()).status ?? {};
       return [nodeName, targetNodeName].includes("n2");
     });
-    await backUp("moved", "n2");
+    await begin("moved");
+    await endsOn("moved", "n2");
+    await endsOn("slow", "n1");
+    t.diagnostic(await installed.kubectl(["get", "migration", "away", "-o", "jsonpath={.status}"]));
     await inWeb1("echo failed over >/data/note; sync");
     await installed.replicate(JOB);
     await lab.host("n2").powerOff();
     await untilRecovered(installed, lab.host("n2"), new Timeline("backups"), 180_000);
-    await backUp("failed-over", "n1");
+    await begin("failed-over");
+    await endsOn("failed-over", "n1");
   });
 
   it("until a backup is discarded, and a store says that its password is wrong", async () => {
