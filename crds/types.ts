@@ -5309,7 +5309,8 @@ export interface BackupStoreStatus {
    */
   nextVerificationTime?: string;
   /**
-   * Ready: the repository can be opened. Verified: the last verification found no errors.
+   * Ready: the repository can be opened. Verified: the last verification found no errors. GuestsCovered: a BackupPolicy
+   * of any store selects each guest with disks.
    */
   conditions?: Condition[];
 }
@@ -5413,7 +5414,7 @@ export interface BackupPolicyStatus {
    */
   nextScheduleTime?: string;
   /**
-   * Ready: it can run, and the last backup of each guest succeeded.
+   * Ready: it can run, and the last backup of each guest succeeded. Fresh: no backup is six hours overdue.
    */
   conditions?: Condition[];
 }

@@ -268,7 +268,7 @@ export const WRITERS: readonly Writer[] = [
     kind: "BackupStore",
     ...BACKUPS,
     owns: status("observedGeneration", "nodeName", "request", "nextVerificationTime"),
-    sets: conditions("Ready", "Verified"),
+    sets: conditions("Ready", "Verified", "GuestsCovered"),
   },
   { kind: "BackupStore", ...WORKING_AGENT, owns: ["status"] },
   { kind: "BackupPolicy", ...BACKUPS, owns: ["status"] },

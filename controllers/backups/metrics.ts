@@ -1,9 +1,7 @@
-import { findCondition, isSelected } from "../../crds/index.ts";
-import { gauge, type KubeObject } from "../../kube/index.ts";
-import { dueAfter } from "../replication/index.ts";
+import { findCondition } from "../../crds/index.ts";
+import { gauge } from "../../kube/index.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
-import { hasData } from "./backups.ts";
-import { timeOf } from "./world.ts";
+import { agesOf, createdAt, unselected } from "./coverage.ts";
 
 /** Those of this process while it leads. */
 const shown = new Set<ClusterCaches>();
@@ -23,23 +21,14 @@ function collect(samples: (caches: ClusterCaches) => Sample[]) {
   };
 }
 
-const created = ({ metadata }: KubeObject) => Date.parse(metadata.creationTimestamp ?? "");
-
 /** Each guest of each policy, with the time of its last good backup. */
 function scheduled(caches: ClusterCaches) {
   return caches.backupPolicies.list().flatMap((policy) => {
     const { namespace = "", name } = policy.metadata;
-    const good = caches.backups
-      .list(namespace)
-      .filter(({ spec, status }) => spec.policyName === name && status?.phase === "Completed");
-    const byGuest = Map.groupBy(good, ({ spec }) => spec.guestName);
-    const guests = caches.guests
-      .list(namespace)
-      .filter((guest) => isSelected(policy.spec.guestSelector, guest) && hasData(guest));
-    return guests.map((guest) => {
-      const lastMs = Math.max(...(byGuest.get(guest.metadata.name) ?? []).map(timeOf));
-      return { labels: { namespace, policy: name, guest: guest.metadata.name }, policy, guest, lastMs };
-    });
+    return agesOf(policy, caches.guests.list(namespace), caches.backups.list(namespace)).map(({ guest, ...times }) => ({
+      labels: { namespace, policy: name, guest },
+      ...times,
+    }));
   });
 }
 
@@ -61,13 +50,7 @@ gauge(
   "quorate_backup_due_timestamp_seconds",
   "When the schedule fires first after the last good backup. In the past: that backup is missing.",
   ["namespace", "policy", "guest"],
-  collect((caches) =>
-    scheduled(caches).flatMap(({ labels, policy, guest, lastMs }): Sample[] => {
-      const sinceMs = Number.isFinite(lastMs) ? lastMs : Math.max(created(policy), created(guest));
-      const due = dueAfter(policy.spec, sinceMs);
-      return policy.spec.suspend ? [] : [[labels, ("dueMs" in due ? due.dueMs : sinceMs) / 1000]];
-    }),
-  ),
+  collect((caches) => scheduled(caches).map(({ labels, dueMs = Number.NaN }) => [labels, dueMs / 1000])),
 );
 gauge(
   "quorate_backup_unselected_guests",
@@ -75,12 +58,8 @@ gauge(
   ["namespace"],
   collect((caches) =>
     [...new Set(caches.backupStores.list().map(({ metadata }) => metadata.namespace ?? ""))].map((namespace) => {
-      const policies = caches.backupPolicies.list(namespace);
-      const guests = caches.guests.list(namespace).filter((guest) => isSelected({}, guest) && hasData(guest));
-      return [
-        { namespace },
-        guests.filter((guest) => !policies.some(({ spec }) => isSelected(spec.guestSelector, guest))).length,
-      ];
+      const names = unselected(caches.guests.list(namespace), caches.backupPolicies.list(namespace));
+      return [{ namespace }, names.length];
     }),
   ),
 );
@@ -102,5 +81,5 @@ gauge(
   "quorate_backup_store_verification_due_timestamp_seconds",
   "When the next verification of the repository is due.",
   ["namespace", "store"],
-  stores((store) => (Date.parse(store.status?.nextVerificationTime ?? "") || created(store)) / 1000),
+  stores((store) => (Date.parse(store.status?.nextVerificationTime ?? "") || createdAt(store)) / 1000),
 );

@@ -8,7 +8,6 @@ import {
   type Backup,
   type BackupPolicy,
   type BackupStore,
-  conditionOf,
   findCondition,
   hasEnded,
   isSelected,
@@ -16,10 +15,11 @@ import {
   REFRESH_ANNOTATION,
 } from "../../crds/index.ts";
 import { applyStatus, create, identityOf, rfc3339 } from "../../kube/index.ts";
-import { conditionWrite } from "../conditions.ts";
+import { conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
 import { dueAfter } from "../replication/index.ts";
 import type { Work } from "../runtime/index.ts";
 import { hasData } from "./backups.ts";
+import { agesOf, coverage, freshness, unselected } from "./coverage.ts";
 import { newest, nodesOf, statusPatch, storeNamed, timeOf, type Why, type World } from "./world.ts";
 
 const TRIES = 3;
@@ -46,12 +46,13 @@ export function planPolicy(world: World, policy: BackupPolicy): Work[] {
   const why = problem ?? (failed[0] && failure(failed[0], failed.length));
   const fine = { reason: spec.suspend ? "Suspended" : "Scheduled", message: `it selects ${guests.length} guests` };
   const ready = { type: "Ready", status: why === undefined ? "True" : "False", ...(why ?? fine) } as const;
+  const fresh = freshness(agesOf(policy, guests, world.backups), world.wallMs);
   const wanted = {
     observedGeneration: metadata.generation ?? 0,
     guests: guests.length,
     ...(lastScheduleTime !== undefined && { lastScheduleTime }),
     ...("dueMs" in next && Number.isFinite(next.dueMs) && !spec.suspend && { nextScheduleTime: rfc3339(next.dueMs) }),
-    conditions: [conditionOf(ready, status?.conditions, metadata.generation, rfc3339(world.wallMs))],
+    conditions: conditionsOf([ready, fresh], status?.conditions, metadata.generation, rfc3339(world.wallMs)),
   };
   if (!isDeepStrictEqual(wanted, status))
     return [applyStatus(BACKUP_POLICIES, { metadata: identityOf(policy), status: wanted }, MANAGERS.backups)];
@@ -105,21 +106,12 @@ export function planStore(world: World, store: BackupStore): Work[] {
     !world.isLost(status.nodeName) &&
     spec.nodeNames?.includes(status.nodeName) !== false;
   const nodeName = stays ? status.nodeName : candidates[0];
-  const say = (type: string, why: Why) => {
-    const write = conditionWrite(
-      BACKUP_STORES,
-      store,
-      { type, status: "Unknown", ...why },
-      MANAGERS.backups,
-      rfc3339(world.wallMs),
-    );
-    return write === undefined ? [] : [write];
-  };
-  if (nodeName === undefined)
-    return say("Ready", {
-      reason: "NoNode",
-      message: "no node that may reach it has an agent; see kubectl quorate nodes",
-    });
+  const say = (finding: Finding) =>
+    [conditionWrite(BACKUP_STORES, store, finding, MANAGERS.backups, rfc3339(world.wallMs)) ?? []].flat();
+  if (nodeName === undefined) {
+    const message = "no node that may reach it has an agent; see kubectl quorate nodes";
+    return say({ type: "Ready", status: "Unknown", reason: "NoNode", message });
+  }
   const due = dueAfter(
     spec.verification,
     Date.parse(status.lastVerificationAttemptTime ?? metadata.creationTimestamp ?? ""),
@@ -148,7 +140,9 @@ export function planStore(world: World, store: BackupStore): Work[] {
   if (Object.entries(wanted).some(([key, value]) => (status[key as keyof typeof wanted] ?? null) !== value))
     return [statusPatch(BACKUP_STORES, store, wanted)];
   // A known damage matters more.
-  return "problem" in due && findCondition(store, "Verified")?.status !== "False"
-    ? say("Verified", { reason: "InvalidSchedule", message: due.problem })
-    : [];
+  const invalid =
+    "problem" in due && findCondition(store, "Verified")?.status !== "False"
+      ? say({ type: "Verified", status: "Unknown", reason: "InvalidSchedule", message: due.problem })
+      : [];
+  return invalid.length > 0 ? invalid : say(coverage(unselected(world.guests, world.backupPolicies)));
 }

@@ -216,6 +216,9 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
   if (!LONG) return;
 
   it("get their objects back from the store", async () => {
+    await until("the guest without a policy", async () =>
+      findCondition(await store(), "GuestsCovered")?.message.includes('selects "web"'),
+    );
     const policy = { guestSelector: {}, storeName: "vault", schedule: "*/1", retention: { last: 1 } };
     await applyAll(plane, namespace, [{ kind: "BackupPolicy", metadata: { name: "often" }, spec: policy }]);
     await plane.kubectl(["delete", "backup", "first", "-n", namespace]);
@@ -264,6 +267,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       async () => new Set((await isScheduled()).map(({ spec }) => spec.guestName)).size === 2,
     );
     await until("the removal", async () => (await backups()).every(({ metadata }) => metadata.name !== "second"));
+    assert.equal(findCondition(await store(), "GuestsCovered")?.status, "True");
     await until("a verification", async () => findCondition(await store(), "Verified")?.status === "True");
   });
 

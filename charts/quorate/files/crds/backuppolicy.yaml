@@ -235,7 +235,7 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: 'Ready: it can run, and the last backup of each guest succeeded.'
+                  description: 'Ready: it can run, and the last backup of each guest succeeded. Fresh: no backup is six hours overdue.'
                   items:
                     title: Condition
                     type: object

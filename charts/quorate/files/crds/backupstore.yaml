@@ -301,7 +301,9 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: 'Ready: the repository can be opened. Verified: the last verification found no errors.'
+                  description: >-
+                    Ready: the repository can be opened. Verified: the last verification found no errors. GuestsCovered: a BackupPolicy of any store
+                    selects each guest with disks.
                   items:
                     title: Condition
                     type: object

@@ -1,0 +1,63 @@
+/** Which guests lack backups. Conditions and metrics both say it. Pure. */
+import { type Backup, type BackupPolicy, type Guest, isSelected } from "../../crds/index.ts";
+import type { KubeObject } from "../../kube/index.ts";
+import type { Finding } from "../conditions.ts";
+import { listed } from "../counted.ts";
+import { dueAfter } from "../replication/index.ts";
+import { hasData } from "./backups.ts";
+import { timeOf } from "./world.ts";
+
+/** As in the alert QuorateBackupOverdue. */
+const OVERDUE_MS = 6 * 3_600_000;
+
+interface Age {
+  readonly guest: string;
+  /** Of the data in its last good backup. Not finite without one. */
+  readonly lastMs: number;
+  /** When the schedule fires first after that. Undefined while the policy is suspended. */
+  readonly dueMs: number | undefined;
+}
+
+export function createdAt({ metadata }: KubeObject): number {
+  return Date.parse(metadata.creationTimestamp ?? "");
+}
+
+/** Of each guest that the policy selects. */
+export function agesOf(policy: BackupPolicy, guests: readonly Guest[], backups: readonly Backup[]): Age[] {
+  const { metadata, spec } = policy;
+  const good = backups.filter((each) => each.spec.policyName === metadata.name && each.status?.phase === "Completed");
+  const byGuest = Map.groupBy(good, (each) => each.spec.guestName);
+  return guests
+    .filter((guest) => isSelected(spec.guestSelector, guest) && hasData(guest))
+    .map((guest) => {
+      const lastMs = Math.max(...(byGuest.get(guest.metadata.name) ?? []).map(timeOf));
+      const sinceMs = Number.isFinite(lastMs) ? lastMs : Math.max(createdAt(policy), createdAt(guest));
+      const due = dueAfter(spec, sinceMs);
+      const dueMs = "dueMs" in due ? due.dueMs : sinceMs;
+      return { guest: guest.metadata.name, lastMs, dueMs: spec.suspend ? undefined : dueMs };
+    });
+}
+
+export function freshness(ages: readonly Age[], wallMs: number): Finding {
+  const late = ages.filter(({ dueMs = wallMs }) => wallMs - dueMs > OVERDUE_MS).map(({ guest }) => guest);
+  if (late.length === 0) return { type: "Fresh", status: "True", reason: "OnTime", message: "no backup is overdue" };
+  const message = `six hours overdue: the backups of ${listed(late.toSorted())}; see kubectl quorate backup list`;
+  return { type: "Fresh", status: "False", reason: "Overdue", message };
+}
+
+/** The names of the guests with disks that no policy selects. */
+export function unselected(guests: readonly Guest[], policies: readonly BackupPolicy[]): string[] {
+  return guests
+    .filter((guest) => isSelected({}, guest) && hasData(guest))
+    .filter((guest) => !policies.some(({ spec }) => isSelected(spec.guestSelector, guest)))
+    .map(({ metadata }) => metadata.name)
+    .toSorted();
+}
+
+export function coverage(names: readonly string[]): Finding {
+  const type = "GuestsCovered";
+  if (names.length === 0)
+    return { type, status: "True", reason: "AllSelected", message: "a BackupPolicy selects each guest with disks" };
+  const message = `no BackupPolicy selects ${listed(names)}; label them, or add a policy`;
+  return { type, status: "False", reason: "GuestsUnselected", message };
+}
