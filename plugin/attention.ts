@@ -1,6 +1,6 @@
 import { type Condition, findCondition } from "../crds/index.ts";
 import { duration } from "./age.ts";
-import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
+import { type ClusterView, leaseOfNode, type Safeguard } from "./cluster-view.ts";
 
 /** A problem that a person should look at. */
 export interface Concern {
@@ -10,14 +10,15 @@ export interface Concern {
 }
 
 /** True is bad. */
-const BAD_WHEN_TRUE = new Set(["Failed", "Error", "QuorumOverridden", "AddressDrift"]);
+const BAD_WHEN_TRUE = new Set(["Failed", "Error", "QuorumOverridden", "AddressDrift", "StoreWentBack", "StorageInUse"]);
 /** Either value is normal. */
-const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned"]);
+const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
+const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
 /** Controllers that run have called a silent agent lost long before. */
 const UNNOTICED_MS = 30_000;
 
 /** The conditions of all objects that are not as they should be. A summary `Ready` counts only where no other says why. */
-export function concerns(view: ClusterView): Concern[] {
+export function concerns(view: ClusterView, safeguards: readonly Safeguard[] = []): Concern[] {
   const objects = [
     view.cluster,
     ...view.nodes,
@@ -26,6 +27,7 @@ export function concerns(view: ClusterView): Concern[] {
     ...view.groups,
     ...view.rules,
     ...view.jobs,
+    ...safeguards,
   ];
   return objects.flatMap((object) => {
     const all: readonly Condition[] = object.status?.conditions ?? [];
@@ -54,7 +56,9 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
 }
 
 /** Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own node has nothing to do. */
-function isNormal(kind: string, { type, reason }: Condition): boolean {
+function isNormal(kind: string, { type, status, reason }: Condition): boolean {
+  // What has not run yet has not failed.
+  if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
   // TopologySound and Fresh say its other reasons.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
   return (kind === "Guest" && reason === "Stopped") || (kind === "ReplicationJob" && reason === "TargetIsSource");

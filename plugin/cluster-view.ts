@@ -1,4 +1,8 @@
 import {
+  BACKUP_POLICIES,
+  BACKUP_STORES,
+  type BackupPolicy,
+  type BackupStore,
   CLUSTER_NODES,
   CLUSTER_UID,
   CLUSTERS,
@@ -7,6 +11,8 @@ import {
   COROSYNC_CONFIG,
   DISK_INVENTORIES,
   type DiskInventory,
+  FAILOVER_TESTS,
+  type FailoverTest,
   GUESTS,
   type Guest,
   HA_GROUPS,
@@ -22,6 +28,8 @@ import {
   type ResolvedRule,
   resolveGroup,
   resolveRule,
+  SNAPSHOT_POLICIES,
+  type SnapshotPolicy,
   theCluster,
 } from "../crds/index.ts";
 import {
@@ -30,9 +38,11 @@ import {
   type Event,
   ForbiddenError,
   type KubeApi,
+  type KubeObject,
   LEASES,
   type Lease,
   NotFoundError,
+  type ResourceType,
 } from "../kube/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 
@@ -55,7 +65,7 @@ export interface ClusterView {
   readonly nowMs: number;
 }
 
-type Reader = Pick<KubeApi, "list">;
+export type Reader = Pick<KubeApi, "list">;
 
 /** @throws QuorateError NoCluster when the namespace holds none; ApiError */
 export async function readCluster(client: Reader, namespace: string, nowMs: number): Promise<ClusterView> {
@@ -70,7 +80,7 @@ export async function readCluster(client: Reader, namespace: string, nowMs: numb
     client.list(REPLICATION_JOBS, inNamespace),
     client.list(MIGRATIONS, inNamespace),
     leasesIfAllowed(client, namespace),
-    inventoriesIfServed(client, namespace),
+    listIfServed(client, DISK_INVENTORIES, namespace),
   ]);
   const selectable = { nodes: nodes.items, guests: guests.items, resources: resources.items };
   return {
@@ -119,9 +129,21 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
   return [...new Set(clusters.items.map(({ metadata }) => metadata.namespace ?? ""))].sort();
 }
 
-/** The plugin may be newer than the cluster. */
-async function inventoriesIfServed(client: Reader, namespace: string): Promise<readonly DiskInventory[]> {
-  const found = await ifAllowed(() => client.list(DISK_INVENTORIES, { namespace })).catch((error: unknown) => {
+/** What protects the data of guests besides replication, and can fail unnoticed. */
+export type Safeguard = BackupStore | BackupPolicy | SnapshotPolicy | FailoverTest;
+
+export async function readSafeguards(client: Reader, namespace: string): Promise<Safeguard[]> {
+  const types = [BACKUP_STORES, BACKUP_POLICIES, SNAPSHOT_POLICIES, FAILOVER_TESTS];
+  return (await Promise.all(types.map((type) => listIfServed<Safeguard>(client, type, namespace)))).flatMap(byName);
+}
+
+/** None when the user may not read them, or the cluster is older than the plugin and has no such kind. */
+export async function listIfServed<T extends KubeObject>(
+  client: Reader,
+  type: ResourceType<T>,
+  namespace: string,
+): Promise<readonly T[]> {
+  const found = await ifAllowed(() => client.list(type, { namespace })).catch((error: unknown) => {
     if (error instanceof NotFoundError) return undefined;
     throw error;
   });

@@ -3,7 +3,7 @@ import { ageOf, bytes, until } from "./age.ts";
 import type { Look } from "./show-status.ts";
 import { table } from "./table.ts";
 
-const WHY: Readonly<Record<RecoveryPointCause, string>> = {
+export const CAUSES: Readonly<Record<RecoveryPointCause, string>> = {
   NodeLost: "written before its node was lost",
   CopyChanged: "somebody changed the copy",
   Inspected: "made to look at the copy",
@@ -21,7 +21,7 @@ export function showPoints(points: readonly RecoveryPoint[], nowMs: number, { co
     ageOf(status.keptTime, nowMs) ?? "",
     status.bytes === undefined ? "" : bytes(status.bytes),
     until(status.expiryTime, nowMs) ?? `no (${findCondition({ status }, "Expiring")?.reason ?? "New"})`,
-    status.cause === undefined ? "" : WHY[status.cause],
+    status.cause === undefined ? "" : CAUSES[status.cause],
   ]);
   return `${table(["NAME", "GUEST", "NODE", "AGE", "SIZE", "EXPIRES", "WHY"], rows, { heading: colours.dim, width })}\n`;
 }
