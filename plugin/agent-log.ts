@@ -4,7 +4,7 @@ import { QuorateError } from "../lib/errors.ts";
 
 type Api = Pick<KubeApi, "list" | "readText">;
 
-const AGENTS = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=agent";
+export const AGENTS = "app.kubernetes.io/name=quorate,app.kubernetes.io/component=agent";
 
 /**
  * The whole logs of a job's runs, oldest first, from the log of the agent that sends. A job that has changed its direction has earlier runs in

@@ -40,19 +40,23 @@ export function formatOption(): Option {
 const UNESCAPED = /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;
 
 /** Prints data for programs, or else the text, which must be made of these data. */
-export function show({ output }: Format, data: object, text: (nowMs: number, look: Look) => string): void {
+export function show(format: Format, data: object, text: (nowMs: number, look: Look) => string): void {
+  process.stdout.write(formatted(format, data, text));
+}
+
+/** What `show` prints. */
+export function formatted({ output }: Format, data: object, text: (nowMs: number, look: Look) => string): string {
   if (output === undefined) {
     // Before colours are added, which `print` would remove.
     makeHarmless(data);
-    process.stdout.write(text(clock.wallMs(), look()));
-    return;
+    return text(clock.wallMs(), look());
   }
   const json = JSON.stringify(data, undefined, 2).replace(
     UNESCAPED,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
   // Through JSON, which leaves out what is not known.
-  print(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
+  return harmless(output === "json" ? `${json}\n` : dump(JSON.parse(json), { lineWidth: -1, noRefs: true }));
 }
 
 function look(): Look {

@@ -11,7 +11,7 @@ import {
 } from "../crds/index.ts";
 import { progressText } from "./age.ts";
 import { concerns, isBad, outOfDate } from "./attention.ts";
-import { type ClusterView, leaseOfNode } from "./cluster-view.ts";
+import { type ClusterView, leaseOfNode, type Safeguard } from "./cluster-view.ts";
 
 /**
  * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/cli.md describes it.
@@ -144,13 +144,13 @@ export interface ProblemReport extends Pick<Condition, "type" | "status" | "reas
   readonly name: string;
 }
 
-export function statusReport(view: ClusterView): StatusReport {
+export function statusReport(view: ClusterView, safeguards: readonly Safeguard[] = []): StatusReport {
   return {
     cluster: clusterReport(view),
     nodes: nodeReports(view),
     guests: guestReports(view),
     replicationJobs: jobReports(view),
-    problems: concerns(view).map(({ kind, name, condition: { type, status, reason, message } }) => ({
+    problems: concerns(view, safeguards).map(({ kind, name, condition: { type, status, reason, message } }) => ({
       kind,
       name,
       type,

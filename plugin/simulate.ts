@@ -47,7 +47,7 @@ export function showForecast({ quorate, guests, overcommitted }: Forecast, { col
     const { guest, from, to = "", outcome, ageOfDataSeconds: age } = fate;
     const data = age === undefined ? "? old" : age === 0 ? "current" : `${duration(age * 1000)} old`;
     const paint = to === "" ? colours.bad : colours.good;
-    return [guest, from, to, { text: outcome, paint }, outcome === "Recovered" ? data : "", why(fate)];
+    return [guest, from, to, { text: outcome, paint }, outcome === "Recovered" ? data : "", whyNowhere(fate)];
   });
   const gibibytes = (bytes: number) => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
   return `${[
@@ -74,7 +74,7 @@ const AGAINST: Readonly<Partial<Record<NodeVerdict, string>>> = {
   MustStayApart: "has a guest that it must stay apart from",
 };
 
-function why({ reason, verdicts = {} }: Fate): string {
+export function whyNowhere({ reason, verdicts = {} }: Fate): string {
   if (reason === "NoQuorum") return "nothing is started without quorum";
   if (reason === "NotUnderHA") return "it is not under HA";
   if (reason === "NotGuarded") return "no watchdog guards it, so it waits for confirm-off";

@@ -2,3 +2,4 @@
 
 export { programOnHost } from "./install.ts";
 export { KeeperCare } from "./keeper-care.ts";
+export { watchdogHolder } from "./watchdog-holder.ts";

@@ -15,6 +15,8 @@ function printing<A extends unknown[]>(run: (at: Connection, ...args: A) => Prom
   return withConnection(async (at, ...args: A) => print(`${await run(at, ...args)}\n`));
 }
 
+export { createSnapshot };
+
 export function addSnapshots(top: Command): void {
   const snapshot = top.command("snapshot").description("snapshots of guests").helpCommand(false);
   snapshot
