@@ -49,6 +49,11 @@ const storageAvailable = gauge(
   ["namespace", "storage"],
 );
 
+const storageFree = gauge("quorate_storage_free_bytes", "Room that is left on each local storage.", [
+  "namespace",
+  "storage",
+]);
+
 /** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
 export class Inventory {
   readonly #options: InventoryOptions;
@@ -191,9 +196,12 @@ export class Inventory {
       this.#sights.set(name, sight);
       return [{ name, driver, sight }];
     });
-    for (const [storage, { state }] of this.#sights) {
+    for (const [storage, { state, freeBytes }] of this.#sights) {
       const labels = { namespace: this.#options.namespace, storage };
-      if (local.some(({ name }) => name === storage)) storageAvailable.set(labels, state === "Available" ? 1 : 0);
+      const isLocal = local.some(({ name }) => name === storage);
+      if (isLocal && freeBytes !== undefined && state !== "Missing") storageFree.set(labels, freeBytes);
+      else storageFree.remove(labels);
+      if (isLocal) storageAvailable.set(labels, state === "Available" ? 1 : 0);
       else {
         this.#sights.delete(storage);
         storageAvailable.remove(labels);

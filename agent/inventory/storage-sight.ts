@@ -18,6 +18,8 @@ export class StorageSight {
   /** By vmid. */
   volumes = new Map<number, VolumeState[]>();
   branches: DiskReport[] = [];
+  /** As of the last check of its health. */
+  freeBytes: number | undefined;
   readonly #name: string;
   readonly #clock: Clock;
   /** Vmids whose volumes have changed, or all. */
@@ -96,8 +98,11 @@ export class StorageSight {
     const began = this.#clock.elapsedMs();
     const stale = began - this.#listedAt >= LIST_EVERY_MS || !this.isWell ? "All" : this.#stale;
     this.#stale = new Set();
+    const noteFree = (bytes: number) => {
+      this.freeBytes = bytes;
+    };
     try {
-      const state = checksHealth ? ((await driver.health?.()) ?? "Available") : (this.#found ?? "Available");
+      const state = checksHealth ? ((await driver.health?.(noteFree)) ?? "Available") : (this.#found ?? "Available");
       if (checksHealth) this.#checkedAt = began;
       if (checksHealth && this.#answer?.state !== state) this.#answer = { state, time: rfc3339(this.#clock.wallMs()) };
       if (state === "Missing" || state === "Suspended") return this.#isFound(state, began);

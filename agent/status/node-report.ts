@@ -11,6 +11,7 @@ import type { KeyNews } from "../membership/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
 import type { FoundHere } from "./found.ts";
+import { showLinks } from "./link-metrics.ts";
 import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
 
 export interface NodeReportOptions
@@ -77,6 +78,7 @@ export class NodeReport {
     const before = this.#written ?? self.status;
     const facts = { ...this.#facts(bootId), key: await key(), ...(await this.#findings()) };
     const status = nodeStatus(facts, before, self.metadata.generation ?? 0, rfc3339(clock.wallMs()));
+    showLinks(this.#options.namespace, status.linkStatus);
     // If the status was lost on the server, at least the fields for fencing are written again.
     const isThere = self.status?.watchdog?.longestTimeoutSeconds === status.watchdog?.longestTimeoutSeconds;
     if (isThere && isDeepStrictEqual(status, this.#written)) return;

@@ -110,8 +110,8 @@ export interface StorageDriver {
   /** Destroys the volume with all its versions, whether it is a copy or not. Succeeds if it is missing. Errors: `Locked`, while a branch needs it. */
   destroy?(id: VolumeId): Promise<void>;
 
-  /** Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if `list` succeeds. */
-  health?(): Promise<StorageState>;
+  /** Whether guests can use the storage. It may fail or never return if the storage hangs. Absent: it is available if `list` succeeds. `noteFree` is told the room that is left. */
+  health?(noteFree?: (bytes: number) => void): Promise<StorageState>;
 
   /** All volumes of the storage that are on this host. Errors: `StorageMissing`. */
   list(): Promise<FoundVolume[]>;

@@ -105,8 +105,8 @@ export class BtrfsStorage implements StorageDriver {
     if (await this.#btrfs.host.folders.isThere(volume.path)) await volume.destroy();
   }
 
-  health(): Promise<StorageState> {
-    return folderHealth(this.#btrfs.host, this.#path, "btrfs");
+  health(noteFree?: (bytes: number) => void): Promise<StorageState> {
+    return folderHealth(this.#btrfs.host, this.#path, "btrfs", noteFree);
   }
 
   inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {

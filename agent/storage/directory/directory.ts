@@ -89,8 +89,8 @@ export class DirectoryStorage implements StorageDriver {
       await this.#host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });
   }
 
-  health(): Promise<StorageState> {
-    return folderHealth(this.#host, this.#path);
+  health(noteFree?: (bytes: number) => void): Promise<StorageState> {
+    return folderHealth(this.#host, this.#path, undefined, noteFree);
   }
 
   async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {

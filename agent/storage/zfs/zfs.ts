@@ -222,10 +222,11 @@ export class ZfsStorage implements StorageDriver {
     return this.#branches.destroyVolume(id);
   }
 
-  async health(): Promise<StorageState> {
+  async health(noteFree?: (bytes: number) => void): Promise<StorageState> {
     try {
       if (!["ONLINE", "DEGRADED"].includes(await this.#zfs.poolHealth(this.#dataset))) return "Suspended";
       const [available = Infinity] = await this.#zfs.numbers(this.#dataset, "available");
+      noteFree?.(available);
       return available < FULL_BELOW_BYTES ? "Full" : "Available";
     } catch (error) {
       if (classify(error).reason === "StorageMissing") return "Missing";
