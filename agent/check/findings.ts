@@ -1,0 +1,168 @@
+/** Looks at what docs/install.md asks of a host. It changes nothing, and never opens the watchdog, which would arm it. */
+import type { Cluster, ClusterStorage } from "../../crds/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { CONF_PATH, judgePresentConf, readVersion } from "../corosync/index.ts";
+import { MachineSupport } from "../guests/index.ts";
+import { type Host, isUnitActive } from "../host/index.ts";
+import { Storages } from "../storage/index.ts";
+import { watchdogHolder } from "../watchdog/index.ts";
+
+export interface Finding {
+  readonly check: string;
+  /** `Missing`: the host cannot join or guard guests. `Warning`: it can, but lacks something that most clusters need. */
+  readonly result: "OK" | "Warning" | "Missing";
+  readonly message: string;
+}
+
+export interface HostCheck {
+  readonly findings: readonly Finding[];
+  /** With prefix length. */
+  readonly addresses: readonly string[];
+}
+
+type Verdict = readonly [result: Finding["result"], message: string];
+
+const BRIEFLY = { timeoutMs: 20_000 };
+const PROGRAM_FOLDERS = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/sbin", "/usr/local/bin"];
+
+/** @param storages of the planned Cluster. Without them, it is said which file systems there are. */
+export async function checkHost(host: Host, node: string, storages: readonly ClusterStorage[]): Promise<Finding[]> {
+  const here = storages.filter(({ nodeNames }) => nodeNames?.includes(node) !== false);
+  const checks: (readonly [string, () => Promise<Verdict>])[] = [
+    ["systemd", () => systemd(host)],
+    ["corosync", () => corosync(host)],
+    ["tools", () => tools(host)],
+    ["watchdog", () => watchdog(host)],
+    ["clock", () => clock(host)],
+    ...here.map((each) => [`storage ${each.name}`, () => storage(host, node, each)] as const),
+    ...(storages.length > 0 ? [] : [["storage", () => anyStorage(host)] as const]),
+    ["machines", () => machines(host)],
+  ];
+  const findings: Finding[] = [];
+  for (const [check, look] of checks) {
+    const [result, message] = await look().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
+    findings.push({ check, result, message });
+  }
+  return findings;
+}
+
+async function systemd(host: Host): Promise<Verdict> {
+  const runs = await host.folders.isThere("/run/systemd/system");
+  return runs ? ["OK", "runs"] : ["Missing", "the host does not run systemd, which starts corosync and the guests"];
+}
+
+async function corosync(host: Host): Promise<Verdict> {
+  if ((await absent(host, ["corosync"])).length > 0) return ["Missing", "install corosync 3.1 or later"];
+  const version = (await readVersion(host, BRIEFLY)) ?? "of an unknown version";
+  const [major = 0, minor = 0] = version.split(".").map((part) => Number.parseInt(part, 10) || 0);
+  if (major < 3 || (major === 3 && minor < 1)) return ["Missing", `corosync is ${version}; install 3.1 or later`];
+  const conf = judgePresentConf((await host.readFile(CONF_PATH))?.toString());
+  if (conf.kind === "Own")
+    return ["OK", `${version}, configured by Quorate for cluster ${conf.summary?.clusterName ?? "?"}`];
+  if (conf.kind === "Foreign")
+    return [
+      "Missing",
+      `corosync is configured for another cluster (${conf.says}); import that cluster, or stop corosync and remove ${CONF_PATH}`,
+    ];
+  if (await isUnitActive(host, "corosync.service").catch(() => false))
+    return ["Missing", "corosync runs with an example configuration; run: systemctl disable --now corosync"];
+  return ["OK", `${version}, not configured`];
+}
+
+async function tools(host: Host): Promise<Verdict> {
+  const lacking = (await absent(host, ["ip", "socat", "curl"])).map((name) => (name === "ip" ? "iproute2" : name));
+  return lacking.length === 0 ? ["OK", "iproute2, socat, curl"] : ["Missing", `install ${lacking.join(", ")}`];
+}
+
+async function watchdog(host: Host): Promise<Verdict> {
+  const [name] = (await host.folders.list("/dev"))
+    .filter((each) => /^watchdog\d*$/.test(each))
+    .sort((a, b) => Number(b === "watchdog0") - Number(a === "watchdog0"));
+  const soft =
+    "softdog cannot reset a panicked kernel; load the driver of a hardware watchdog, or set the sysctl kernel.panic=10";
+  if (name === undefined) {
+    const canLoad = (await output(host, "modprobe", "--dry-run", "softdog")) !== undefined;
+    if (canLoad) return ["Warning", `there is no watchdog, so the agent will load softdog. ${soft}`];
+    return [
+      "Missing",
+      "there is no watchdog, and no module softdog; load the driver of a watchdog, or install the kernel's modules",
+    ];
+  }
+  const device = `/dev/${name}`;
+  const holder = (await isUnitActive(host, "quorate-keeper.service")) ? undefined : await watchdogHolder(host, device);
+  if (holder !== undefined) return ["Missing", `${device} is used by ${holder}; stop that`];
+  if (name !== "watchdog0")
+    return ["Warning", `there is no /dev/watchdog0; set spec.watchdog.device of the ClusterNode to ${device}`];
+  const identity = (await host.readFile(`/sys/class/watchdog/${name}/identity`).catch(() => undefined))
+    ?.toString()
+    .trim();
+  return identity === "Software Watchdog" ? ["Warning", soft] : ["OK", identity ? `${device} (${identity})` : device];
+}
+
+async function clock(host: Host): Promise<Verdict> {
+  const said = await output(host, "timedatectl", "show", "--property=NTPSynchronized", "--value");
+  return said === "yes"
+    ? ["OK", "synchronized"]
+    : ["Warning", "the clock is not known to be synchronized; run chrony or systemd-timesyncd"];
+}
+
+async function storage(host: Host, node: string, planned: ClusterStorage): Promise<Verdict> {
+  const { type, dataset, path } = planned;
+  const [tool, name] = type === "ZFS" ? ["zfs", "zfsutils-linux"] : ["btrfs", "btrfs-progs"];
+  if (type !== "Directory" && (await absent(host, [tool])).length > 0) return ["Missing", `install ${name}`];
+  const cluster = { spec: { storages: [planned] } } as Cluster;
+  const driver = new Storages({ host, node, cluster: () => cluster }).of(planned.name);
+  if (driver === undefined) return ["Missing", "the Cluster gives it no known type, or no dataset or path"];
+  const state = (await driver.health?.()) ?? "Available";
+  const place = `${type} ${dataset ?? path}`;
+  if (state === "Available") return ["OK", place];
+  const make =
+    type === "ZFS" ? `import the pool, or run: zfs create -o mountpoint=/srv/guests ${dataset}` : "create or mount it";
+  return ["Missing", state === "Missing" ? `there is no ${place}; ${make}` : `${place} is ${state.toLowerCase()}`];
+}
+
+async function anyStorage(host: Host): Promise<Verdict> {
+  const pools = await output(host, "zpool", "list", "-H", "-o", "name");
+  const mounts = await output(host, "findmnt", "--noheadings", "--list", "--types=btrfs", "--output=TARGET");
+  const named = (what: string, lines = "") =>
+    lines
+      .split("\n")
+      .filter((line) => line !== "" && line !== "no pools available")
+      .slice(0, 4)
+      .map((line) => `${what} ${line}`);
+  const found = [...named("ZFS pool", pools), ...named("btrfs at", mounts)];
+  return found.length > 0
+    ? ["OK", found.join(", ")]
+    : ["Warning", "there is no ZFS pool and no btrfs, so disks cannot be replicated; create one"];
+}
+
+async function machines(host: Host): Promise<Verdict> {
+  const { version, accelerator, firmware = [], tpm, bridges = [] } = await new MachineSupport({ host }).look();
+  if (version === undefined)
+    return ["Warning", "without QEMU, only services run here; install qemu-system-x86 and qemu-utils"];
+  const lacks = [
+    accelerator !== "KVM" && "without KVM, machines are emulated and slow: enable virtualization in the firmware",
+    (await absent(host, ["qemu-img"])).length > 0 && "images need qemu-img: install qemu-utils",
+    !firmware.includes("UEFI") && "UEFI needs ovmf",
+    tpm !== true && "a TPM needs swtpm",
+    bridges.length === 0 && "the machines' network needs a bridge",
+  ].filter(Boolean);
+  return lacks.length > 0
+    ? ["Warning", lacks.join("; ")]
+    : ["OK", `QEMU ${version} with KVM; bridges: ${bridges.slice(0, 8).join(", ")}`];
+}
+
+async function absent(host: Host, programs: readonly string[]): Promise<string[]> {
+  const isThere = async (name: string) =>
+    (await Promise.all(PROGRAM_FOLDERS.map((folder) => host.folders.isThere(`${folder}/${name}`)))).includes(true);
+  const found = await Promise.all(programs.map(isThere));
+  return programs.filter((_, index) => !found[index]);
+}
+
+/** Undefined if the program is missing or fails. */
+function output(host: Host, command: string, ...args: string[]): Promise<string | undefined> {
+  return host.run(command, args, BRIEFLY).then(
+    ({ stdout }) => stdout.trim(),
+    () => undefined,
+  );
+}

@@ -1,0 +1,92 @@
+/** What `kubectl quorate check` makes of the hosts' answers. Pure. */
+import ipaddr from "ipaddr.js";
+import type { Finding, HostCheck } from "../../agent/check/index.ts";
+import type { ClusterLink } from "../../crds/index.ts";
+import { usageError } from "../failures.ts";
+import type { Look } from "../show-status.ts";
+
+export interface CheckReport {
+  /** `ready`: nothing is missing. */
+  readonly hosts: readonly { readonly name: string; readonly ready: boolean; readonly findings: readonly Finding[] }[];
+}
+
+/** @param links of the planned Cluster. Without them, the networks that all hosts share are looked for. @throws QuorateError Usage */
+export function checkReport(
+  answers: ReadonlyMap<string, HostCheck | string>,
+  links?: readonly ClusterLink[],
+): CheckReport {
+  const heard = [...answers.values()].filter((answer) => typeof answer !== "string");
+  const hosts = [...answers].map(([name, answer]) => {
+    const findings: readonly Finding[] =
+      typeof answer === "string"
+        ? [{ check: "agent", result: "Missing", message: answer }]
+        : [
+            ...answer.findings,
+            ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [shared(answer, heard)]),
+          ];
+    return { name, ready: findings.every(({ result }) => result !== "Missing"), findings };
+  });
+  return { hosts: hosts.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })) };
+}
+
+function onLink(host: HostCheck, { number, network, optional }: ClusterLink, index: number): Finding[] {
+  if (network === undefined) return [];
+  const check = `link ${number ?? index}`;
+  if (!ipaddr.isValidCIDR(String(network)))
+    throw usageError(`${check} of the Cluster has the network "${network}"; write it as in 10.6.0.0/24`);
+  const own = addressesIn(host, network);
+  if (own.length === 1) return [{ check, result: "OK", message: own.join() }];
+  const choose = "set spec.links[].address of the ClusterNode";
+  if (own.length > 1)
+    return [{ check, result: "Warning", message: `it has ${own.join(" and ")} in ${network}; ${choose}` }];
+  return [
+    {
+      check,
+      result: optional ? "Warning" : "Missing",
+      message: `it has no address in ${network}; add one, or ${choose}`,
+    },
+  ];
+}
+
+function shared(host: HostCheck, all: readonly HostCheck[]): Finding {
+  const networks = [...new Set(host.addresses.map(networkOf))].filter((network) => {
+    // Docker's bridge has the same address on each host.
+    const found = all.map((each) => addressesIn(each, network)[0]);
+    return !found.includes(undefined) && new Set(found).size === all.length;
+  });
+  const check = "networks";
+  if (networks.length >= 2) return { check, result: "OK", message: `all hosts are in ${networks.join(", ")}` };
+  const message =
+    networks.length === 1
+      ? `all hosts share only ${networks[0]}; add a second network, over another switch`
+      : "the hosts share no network; give each ClusterNode its address in spec.links, and the hosts routes to each other";
+  return { check, result: "Warning", message };
+}
+
+function networkOf(address: string): string {
+  const family = address.includes(":") ? ipaddr.IPv6 : ipaddr.IPv4;
+  return `${family.networkAddressFromCIDR(address)}/${address.split("/")[1]}`;
+}
+
+function addressesIn({ addresses }: HostCheck, network: string): string[] {
+  const [base, bits] = ipaddr.parseCIDR(network);
+  const own = addresses.map((address) => ipaddr.parseCIDR(address)[0]);
+  return own.filter((address) => address.kind() === base.kind() && address.match(base, bits)).map(String);
+}
+
+export function showCheck({ hosts }: CheckReport, { colours }: Look): string {
+  const paints = { OK: colours.good, Warning: colours.warn, Missing: colours.bad };
+  const width = Math.max(...hosts.flatMap(({ findings }) => findings.map(({ check }) => check.length)));
+  const blocks = hosts.map(({ name, findings }) => {
+    const lines = findings.map(
+      ({ check, result, message }) => `  ${paints[result](result.padEnd(7))}  ${check.padEnd(width)}  ${message}`,
+    );
+    return [colours.strong(name), ...lines].join("\n");
+  });
+  const unready = hosts.filter(({ ready }) => !ready).map(({ name }) => name);
+  const verdict =
+    unready.length === 0
+      ? `${colours.good("Nothing is missing.")} Ports and packet sizes are checked when a host joins.`
+      : colours.bad(`Something is missing on ${unready.join(", ")}.`);
+  return `${[...blocks, verdict].join("\n\n")}\n`;
+}
