@@ -1,26 +1,31 @@
 import type { Command } from "commander";
 import { CLUSTER_NODES, GUESTS } from "../crds/index.ts";
+import { addCheck } from "./check/command.ts";
 import { findCluster, readCluster, readWarnings } from "./cluster-view.ts";
 import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "./command-line.ts";
 import { type Connection, objectName } from "./connection.ts";
 import { explainResource } from "./explain-resource.ts";
 import { notFound } from "./failures.ts";
 import { bridgeRules, firewallRules } from "./firewall.ts";
-import { nodeReports, statusReport } from "./reports.ts";
+import { nodeReports } from "./reports.ts";
 import { showNodes } from "./show-nodes.ts";
 import { showStatus } from "./show-status.ts";
 import { collectBundle } from "./support-bundle.ts";
+import { addUi } from "./ui/command.ts";
+import { readStatus, watchStatus } from "./watch-status.ts";
 import { whyReport } from "./why-report.ts";
 
-/** Commands that look, and change nothing. */
+/** Commands that show the cluster and its hosts. */
 export function addViews(top: Command): void {
   top
     .command("status")
     .description("the cluster on one screen: quorum, nodes, guests, replication, and problems")
+    .option("-w, --watch", "go on showing it as it changes, until Ctrl-C", false)
     .addOption(formatOption())
     .action(
-      withConnection(async ({ client, namespace }, format: Format) => {
-        const status = statusReport(await readCluster(client, namespace, clock.wallMs()));
+      withConnection(async (connection, format: Format & { watch: boolean }) => {
+        if (format.watch) return watchStatus(connection, format);
+        const status = await readStatus(connection.client, connection.namespace);
         show(format, status, (nowMs, look) => showStatus(status, nowMs, look));
       }),
     );
@@ -57,6 +62,8 @@ export function addViews(top: Command): void {
         },
       ),
     );
+  addUi(top);
+  addCheck(top);
   addSupport(top);
 }
 

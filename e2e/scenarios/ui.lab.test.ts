@@ -1,0 +1,240 @@
+/** The page, the dashboard and `check`, on real hosts and through a failover. Screenshots go to build/ui. The steps go on after a failure. */
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, afterEach, before, describe, it } from "node:test";
+import { execa } from "execa";
+import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { launchBrowser, newPage, startUi } from "../../plugin/ui/testing/browser.ts";
+import { STORAGES } from "./lab-volume.ts";
+import { startPrometheus } from "./prometheus.ts";
+
+const ROOT = join(import.meta.dirname, "../..");
+const OUT = join(ROOT, "build/ui");
+const BOOT_MS = 420_000;
+const PASSWORD = "correct horse";
+/** The host of each small guest, and that of its copy. */
+const TINY = { web1: ["n1", "n2"], db1: ["n1", "n2"], web2: ["n2", "n3"] };
+
+describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, () => {
+  const undo = new AsyncDisposableStack();
+  let lab, installed, query, page, faults, url, debian;
+
+  const open = (path) => page.goto(`${url}#/${path}`);
+  const sees = (text, selector = "main", timeout = 90_000) =>
+    page.locator(`${selector}:visible`).filter({ hasText: text }).first().waitFor({ timeout });
+  const shoot = (name) => page.screenshot({ path: join(OUT, `${name}.png`), fullPage: true });
+  const until = (what, holds, ms = 90_000) => waitFor(holds, ms, what, { intervalMs: 1_000 });
+  const kubectl = (...args) =>
+    execa("kubectl", args, {
+      env: { KUBECONFIG: lab.kubeconfig, PATH: [...lab.path, process.env.PATH].join(":") },
+      cwd: ROOT,
+      reject: false,
+      all: true,
+    });
+
+  async function act(label, choice?) {
+    await page.locator("main button", { hasText: label }).first().click();
+    if (choice !== undefined) await page.locator("dialog select").selectOption(choice);
+    await page.locator("dialog button.primary").click();
+    await page.locator("dialog").waitFor({ state: "detached", timeout: 60_000 });
+  }
+
+  before(async () => {
+    mkdirSync(OUT, { recursive: true });
+    debian = await ensureDebianGuest(console.log);
+    lab = undo.use(await labUp({ hosts: 3, name: "ui", onReset: { reboot: false, delaySeconds: 0 } }));
+    installed = await Installed.install(lab);
+    query = await startPrometheus(lab);
+  });
+  afterEach(async (t) => {
+    console.log(`${new Date().toISOString()} ${t.passed ? "ok" : `FAILED (${t.error})`}: ${t.name}`);
+    if (t.passed) return;
+    await shoot(`failed-${t.name.replaceAll(/\W+/g, "-").slice(0, 40)}`).catch(() => {});
+    console.log(await installed.plugin("status").catch(String));
+  });
+  after(() => undo.disposeAsync());
+
+  it("check says what each host lacks, before there is a cluster", async () => {
+    await lab.host("n3").run("mv", ["/usr/bin/socat", "/usr/bin/socat.away"]);
+    const lacking = await kubectl("quorate", "check", "n3", "n9");
+    await lab.host("n3").run("mv", ["/usr/bin/socat.away", "/usr/bin/socat"]);
+    const planned = await kubectl("quorate", "check", "-f", "examples/cluster.yaml");
+    console.log(`${lacking.all}\n\n${planned.all}`);
+    assert.match(lacking.all, /ZFS pool tank.*Something is missing on n3, n9/s);
+    assert.match(lacking.all, /Missing +tools +install socat.*n9\n +Missing +agent +Kubernetes has no such node/s);
+    assert.match(
+      planned.all,
+      /n2\n.*OK +storage tank +ZFS tank\/guests.*OK +link 1 +10\.6\.1\.2\n.*Nothing is missing/s,
+    );
+    assert.deepEqual([lacking.exitCode, planned.exitCode], [1, 0]);
+  });
+
+  it("the page follows a new cluster and its guests, and kubectl completes their names", async () => {
+    await installed.offerImage("debian-13", debian.disk);
+    await installed.applyCluster({ storages: STORAGES });
+    url = undo.use(await startUi({ kubeconfig: lab.kubeconfig, namespace: "lab" })).url;
+    ({ page, faults } = await newPage(undo.use(await launchBrowser())));
+    await open("");
+    await sees("3 of 3 votes", ".tiles", 120_000);
+    mkdirSync(join(lab.shared, "backups"));
+    const literals = [`--from-literal=RESTIC_PASSWORD=${PASSWORD}`];
+    await installed.kubectl(["create", "secret", "generic", "vault", ...literals]);
+    const machine = {
+      image: "tiny",
+      kernel: "tiny-vmlinux",
+      initrd: "tiny-initrd",
+      networks: [{ name: "lan", bridge: "br0" }],
+    };
+    const volumes = [{ name: "root", storageName: "tank", size: "64Mi" }];
+    await installed.apply(
+      ...Object.entries(TINY).flatMap(([name, [initialNodeName, targetNodeName]]) => [
+        {
+          kind: "Guest",
+          metadata: { name, labels: { app: name } },
+          spec: { initialNodeName, resources: { memory: "96Mi" }, machine, volumes },
+        },
+        { kind: "HAResource", metadata: { name }, spec: { failback: "Never" } },
+        {
+          kind: "ReplicationJob",
+          metadata: { name: `${name}.${targetNodeName}` },
+          spec: { guestName: name, targetNodeName, schedule: "*/1" },
+        },
+      ]),
+      {
+        kind: "BackupStore",
+        metadata: { name: "vault" },
+        spec: { secretName: "vault", folder: { path: "/srv/shared/backups" } },
+      },
+    );
+    const flags =
+      "--image debian-13 --memory 512Mi --disk 2Gi --storage trees --node n3 --bridge br0 --user ops --password-stdin";
+    const created = installed.startPlugin(["create", "guest", "debian", ...flags.split(" ")], {
+      input: `${PASSWORD}\n`,
+      timeout: 2 * BOOT_MS,
+    });
+    created.catch((error) => console.log(String(error)));
+    undo.defer(() => void created.kill());
+    for (const name of Object.keys(TINY)) await installed.untilRunning(name, 180_000);
+    await sees(/[34] running/, ".tiles");
+    assert.match((await kubectl("__complete", "quorate", "why", "-n", "lab", "we")).stdout, /^web1\nweb2\n:4$/);
+  });
+
+  it("replicates, snapshots and backs up a guest from the page", async () => {
+    const spec = { guestSelector: { matchLabels: { app: "db1" } }, storeName: "vault", schedule: "*/2" };
+    await installed.apply({ kind: "BackupPolicy", metadata: { name: "often" }, spec });
+    await open("guests/web1");
+    await act("Run now");
+    await sees(/web1\.n2n2.* agoOn schedule/, ".kept");
+    await act("Snapshot");
+    await sees(/^Snapshots.*Ready/, ".kept");
+    await act("Back up");
+    await sees(/^Backups.*vault.*Completed/, ".kept");
+    await shoot("guest");
+  });
+
+  it("shows a host that is cut off, and then the failover with its proof", async () => {
+    for (const job of ["web1.n2", "db1.n2"]) await installed.replicate(job);
+    await open("hosts/n1");
+    await sees(/keeps its quorum. 2 guests go on elsewhere/);
+    await shoot("host");
+    await open("");
+    await lab.host("n1").cut();
+    try {
+      await sees(/Host is not a member.*n1/, ".problems");
+      await page.locator('td[title="n2 does not reach n1"]').first().waitFor();
+      await shoot("cut");
+      await sees(/^n2.*db1.*web1/, ".host", 120_000);
+      await shoot("recovered");
+      await page.locator("a", { hasText: "Timeline and proof" }).click();
+      await sees(/The proof holds.*n1 \(lab\) was lost, and its 2 guests ran elsewhere after/);
+      await shoot("failover");
+    } finally {
+      await lab.host("n1").heal();
+      await until("its reset", () => !lab.host("n1").isOn(), 30_000).catch(() => {});
+      await lab.host("n1").powerOn();
+    }
+  });
+
+  it("moves a running guest from the page, and its console follows it", async () => {
+    await open("guests/web2/console");
+    await sees("Connected on n2", ".console");
+    await act("Move", "n3");
+    await sees("Connected on n3", ".console", 120_000);
+    await page.locator(".xterm").click();
+    await page.keyboard.type("\necho $((6 * 7))-moved\n");
+    await sees("42-moved", ".xterm-rows");
+    await open("activity");
+    await sees(/Live move from n2 to n3Succeeded/);
+    await shoot("activity");
+  });
+
+  it("lets somebody log in on the console of a Debian", async () => {
+    await open("guests/debian/console");
+    await sees("Connected on n3", ".console", BOOT_MS);
+    await page.locator(".xterm").click();
+    const shown = async () => (await page.locator(".xterm-rows").innerText()).trim();
+    const hasBooted = async () => /Cloud-init .* finished/.test(await installed.plugin("logs", "debian"));
+    await waitFor(hasBooted, BOOT_MS, "cloud-init", { intervalMs: 5_000 });
+    for (const [line, answer] of [
+      ["", /login:$/],
+      ["ops", /Password:$/],
+      [PASSWORD, /ops@debian:~\$$/],
+      ["uname -sr; id -un", /\nops\s*\n.*\$$/],
+    ]) {
+      await page.keyboard.type(`${line}\n`);
+      await until(String(answer), async () => answer.test(await shown()), 60_000);
+    }
+    await shoot("console");
+  });
+
+  it("shows its screen, which answers to keys", async () => {
+    await open("guests/debian/screen");
+    const litPixels = () =>
+      page.evaluate(() => {
+        const canvas = document.querySelector(".viewport canvas");
+        if (!canvas?.width) return 0;
+        const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
+        return data.filter((value, index) => index % 4 === 0 && value > 100).length;
+      });
+    const before = await until("text on the screen", async () => (await litPixels()) > 200 && litPixels());
+    await page.locator(".viewport canvas").click();
+    await page.keyboard.type("typed-in-the-browser", { delay: 50 });
+    await until("the echo", async () => (await litPixels()) > before + 200, 30_000).finally(() => shoot("screen"));
+    assert.deepEqual(faults, []);
+  });
+
+  it("Prometheus has data for each query of the dashboard, and has alerted of the fence", async () => {
+    const { panels } = JSON.parse(readFileSync(join(ROOT, "charts/quorate/files/dashboard.json"), "utf8"));
+    const queries = panels.flatMap(({ targets = [] }) =>
+      targets.map(({ expr }) => expr.replaceAll("$namespace", "lab").replace("$__rate_interval", "1m")),
+    );
+    const answers = {};
+    const empty = async () => {
+      for (const each of queries)
+        answers[each] = (await query(each)).map(
+          ({ metric, values }) =>
+            `${JSON.stringify(metric)} ${[...new Set(values.map(([, value]) => value))].slice(0, 8)}`,
+        );
+      return queries.filter((each) => !answers[each].some((line) => /[ ,]\d/.test(line)));
+    };
+    await until("data", async () => (await empty()).length === 0, 45_000).catch(() => {});
+    writeFileSync(join(OUT, "queries.json"), JSON.stringify(answers, undefined, 2));
+    assert.deepEqual(await empty(), []);
+    assert.equal((await query('ALERTS{alertname="QuorateNodeFenced",alertstate="firing",namespace="lab"}')).length, 1);
+    assert.notEqual((await query('ALERTS{alertname="QuorateLinkDown",node="n2"}')).length, 0);
+  });
+
+  it("the README's picture is made of the healed cluster", async () => {
+    await open("");
+    await sees(/3 of 3 votes.*On schedule/, ".tiles").catch(() => {});
+    await execa(process.execPath, [join(ROOT, "e2e/picture.ts"), "--name=ui", `--out=${OUT}/readme.png`]);
+    assert.equal(readFileSync(join(OUT, "readme.png")).toString("latin1", 1, 4), "PNG");
+    writeFileSync(
+      join(OUT, "objects.json"),
+      await installed.kubectl(["get", "quorate,events.events.k8s.io", "-o", "json"]),
+    );
+    await sees("3 of 3 votes", ".tiles");
+  });
+});

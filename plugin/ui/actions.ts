@@ -1,0 +1,120 @@
+/** The daily actions. Each calls what its command calls. Nothing here can lose data. */
+import { named } from "../../lib/named.ts";
+import { startBackup } from "../backups/index.ts";
+import { clock } from "../command-line.ts";
+import type { Connection } from "../connection.ts";
+import { usageError } from "../failures.ts";
+import { createMigration } from "../migrate.ts";
+import { runJob } from "../replication-runs.ts";
+import { setMaintenance } from "../settings.ts";
+import { createSnapshot } from "../snapshots/index.ts";
+import { ask } from "../start-stop.ts";
+import type { Action, ActionRequest, Verb } from "./model.ts";
+import type { Right } from "./rights.ts";
+import type { Scene } from "./views/scene.ts";
+
+interface Definition {
+  readonly label: string;
+  readonly effect: string;
+  readonly inputLabel?: string;
+  readonly words: (name: string) => string;
+  readonly needs: (name: string, isUnderHa: boolean) => Right[];
+  readonly run: (at: Connection, name: string, input: string) => Promise<string>;
+}
+
+const SNAPSHOT_MS = 300_000;
+
+const patch = (resource: string, name: string): Right => ({ verb: "patch", resource, name });
+const create = (resource: string) => (): Right[] => [{ verb: "create", resource }];
+
+function power(label: "Start" | "Stop" | "Restart", effect: string): Definition {
+  return {
+    label,
+    effect,
+    words: (name) => `${label.toLowerCase()} ${name}`,
+    needs: (name, isUnderHa) => [
+      patch("guests", name),
+      ...(isUnderHa && label !== "Restart" ? [patch("haresources", name)] : []),
+    ],
+    run: ({ client, namespace }, name) => ask(client, namespace, name, label),
+  };
+}
+
+function maintenance(wish: "on" | "off", label: string, effect: string): Definition {
+  return {
+    label,
+    effect,
+    words: (name) => `maintenance ${name} ${wish}`,
+    needs: (name) => [patch("clusternodes", name)],
+    run: ({ client, namespace }, name) => setMaintenance(client, namespace, name, wish === "on"),
+  };
+}
+
+const ACTIONS: Readonly<Record<Verb, Definition>> = {
+  start: power("Start", "The guest is started on its host."),
+  stop: power("Stop", "The guest is asked to shut down, and is switched off if it does not in time."),
+  restart: power("Restart", "The guest shuts down and starts again, which applies changes of its spec."),
+  drain: maintenance("on", "Begin maintenance", "Its running guests move to other hosts, and it takes no new ones."),
+  resume: maintenance("off", "End maintenance", "The guests that left come back, unless their failback is Never."),
+  move: {
+    label: "Move",
+    effect: "The guest moves while it runs, if it can. Otherwise it is stopped, moved and started.",
+    inputLabel: "To host",
+    words: (name) => `migrate ${name} {}`,
+    needs: create("migrations"),
+    async run({ client, namespace }, guest, target) {
+      const made = await createMigration(client, { namespace, guest, target: checked(target), relocate: false });
+      return made === undefined ? `${guest} is on ${target} already` : `${guest} goes to ${target}`;
+    },
+  },
+  run: {
+    label: "Run now",
+    effect: "What has changed is sent to the copy, whatever the schedule says.",
+    words: (name) => `replication run ${name}`,
+    needs: (name) => [patch("replicationjobs", name)],
+    run: ({ client, namespace }, name) =>
+      runJob(client, namespace, name, clock).then(() => `${name}: asked to run now`),
+  },
+  snapshot: {
+    label: "Snapshot",
+    effect: "The guest's disks and definition are kept as they are now. It goes on running.",
+    inputLabel: "Description (optional)",
+    words: (name) => `snapshot create ${name} --description {}`,
+    needs: create("guestsnapshots"),
+    run: (at, name, description) =>
+      createSnapshot(at, name, undefined, { timeout: SNAPSHOT_MS, ...(description !== "" && { description }) }),
+  },
+  backup: {
+    label: "Back up",
+    effect: "The guest is backed up while it runs. The backup stays until it is discarded.",
+    inputLabel: "To store",
+    words: (name) => `backup create ${name} --store {}`,
+    needs: create("backups"),
+    run: async (at, name, store) => `Backup ${await startBackup(at, name, checked(store))} has begun`,
+  },
+};
+
+/** Undefined when the user lacks the right, or there is nothing to choose. */
+export async function offer(
+  scene: Scene,
+  verb: Verb,
+  name: string,
+  choices?: Action["choices"],
+): Promise<Action | undefined> {
+  const { label, effect, inputLabel, words, needs } = ACTIONS[verb];
+  const isUnderHa = scene.cluster.resources.some(({ metadata }) => metadata.name === name);
+  if (choices?.length === 0 || !(await scene.may(...needs(name, isUnderHa)))) return undefined;
+  return { verb, name, label, effect, inputLabel, choices, command: scene.kubectl(`quorate ${words(name)}`) };
+}
+
+/** @param request from the page, so not trusted. @returns what happens now, in words. @throws QuorateError */
+export function perform(at: Connection, { verb, name, input = "" }: ActionRequest): Promise<string> {
+  const action = named(ACTIONS, verb);
+  if (action === undefined || typeof input !== "string") throw usageError("the page has no such action");
+  return action.run(at, checked(name), input);
+}
+
+function checked(name: unknown): string {
+  if (typeof name === "string" && /^[a-z0-9][a-z0-9.-]{0,252}$/.test(name)) return name;
+  throw usageError("that is no name of an object");
+}

@@ -1,0 +1,22 @@
+import { type Command, InvalidArgumentError } from "commander";
+import { print, withConnection } from "../command-line.ts";
+import type { Connection, ConnectionFlags } from "../connection.ts";
+
+export function addUi(top: Command): void {
+  const run = async (connection: Connection, { port = 0 }: { port?: number }) => {
+    const { serveUi } = await import("./server.ts");
+    const { url } = await serveUi(connection, { port, flags: top.opts<ConnectionFlags>() });
+    print(`The page of namespace ${connection.namespace} is at this address until you press Ctrl-C:\n\n  ${url}\n\n`);
+    print("Whoever has the address acts with your rights, so keep it to yourself.\n");
+  };
+  top
+    .command("ui")
+    .description("the cluster on a web page, with consoles; served on a loopback port, with your own rights")
+    .option("--port <number>", "the port on 127.0.0.1 [a free one]", portOf)
+    .action(withConnection(run));
+}
+
+function portOf(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError("use a number up to 65535.");
+}

@@ -1,0 +1,27 @@
+import { pipeline } from "node:stream/promises";
+import { createWebSocketStream, type WebSocket } from "ws";
+import { classify } from "../../lib/errors.ts";
+import { clock } from "../command-line.ts";
+import type { Connection } from "../connection.ts";
+import { type GuestWish, openGuest } from "../console/index.ts";
+import { harmless } from "../harmless.ts";
+import type { ConsoleOpening } from "./model.ts";
+
+/** Joins a page's socket to one session on the guest's present node. After a restart or a move, the page opens another. Never throws. */
+export async function serveConsole(page: WebSocket, connection: Connection, wish: GuestWish): Promise<void> {
+  const left = new AbortController();
+  page.once("close", () => left.abort());
+  const tell = (opening: ConsoleOpening) => page.send(JSON.stringify(opening));
+  try {
+    const { tunnel, node } = await openGuest({ ...connection, clock, signal: left.signal }, wish);
+    if (left.signal.aborted) return void tunnel.destroy();
+    tell({ node });
+    const stream = createWebSocketStream(page);
+    await Promise.race([pipeline(stream, tunnel), pipeline(tunnel, stream)].map((each) => each.catch(() => {})));
+    tunnel.destroy();
+  } catch (error) {
+    const failure = classify(error);
+    tell({ error: harmless(failure.message), retry: failure.class === "transient" || failure.reason === "NotStarted" });
+  }
+  page.close();
+}

@@ -1,0 +1,218 @@
+/** What the plugin and its page say to each other. Both come from one installation, so none of this is a stable API. */
+
+export type Tone = "good" | "warn" | "bad" | "idle" | "busy";
+
+export interface Badge {
+  readonly text: string;
+  readonly tone: Tone;
+}
+
+/** `path` is what follows `#/` in the address, such as `guests/web1`. */
+export type FromPage =
+  | { readonly type: "show"; readonly path: string }
+  | { readonly type: "act"; readonly id: number; readonly request: ActionRequest };
+
+export type ToPage =
+  | ({ readonly type: "heartbeat" } & Heartbeat)
+  | { readonly type: "view"; readonly path: string; readonly view: View; readonly outOfDate: string | undefined }
+  | { readonly type: "done"; readonly id: number; readonly failed: boolean; readonly text: string };
+
+export interface Heartbeat {
+  readonly namespace: string;
+  readonly user: string | undefined;
+  readonly nowMs: number;
+  /** Why the API server's objects are not known. */
+  readonly lost: string | undefined;
+}
+
+/** The first message of a console's socket. All others are the guest's bytes. */
+export type ConsoleOpening = { readonly node: string } | { readonly error: string; readonly retry: boolean };
+
+export type Verb = "start" | "stop" | "restart" | "move" | "drain" | "resume" | "run" | "snapshot" | "backup";
+
+export interface ActionRequest {
+  readonly verb: Verb;
+  readonly name: string;
+  /** The node of a move, the store of a backup, or the description of a snapshot. */
+  readonly input?: string | undefined;
+}
+
+export interface Action extends ActionRequest {
+  readonly label: string;
+  readonly effect: string;
+  /** The kubectl command that does the same. `{}` stands for the input. */
+  readonly command: string;
+  readonly inputLabel?: string | undefined;
+  /** Without these, the input is free text and optional. */
+  readonly choices?: readonly { readonly value: string; readonly note: string }[] | undefined;
+}
+
+export type View = Overview | GuestList | GuestView | HostView | Activity | FailoverView | Missing;
+
+export interface Missing {
+  readonly kind: "missing";
+  readonly title: string;
+  readonly message: string;
+}
+
+export interface Overview {
+  readonly kind: "overview";
+  readonly name: string;
+  readonly tiles: readonly (Badge & { readonly title: string; readonly detail: string })[];
+  readonly problems: readonly Problem[];
+  readonly transfers: readonly Transfer[];
+  readonly hosts: readonly Host[];
+  readonly links: readonly Link[];
+  readonly lastFence: { readonly node: string; readonly time: string; readonly guests: number } | undefined;
+}
+
+/** The objects of one kind that have the same thing wrong. */
+export interface Problem {
+  readonly title: string;
+  readonly tone: Tone;
+  readonly objects: readonly { readonly name: string; readonly path: string | undefined; readonly message: string }[];
+  /** Objects that are left out. */
+  readonly more: number;
+  readonly remedy: string;
+  readonly command: string;
+}
+
+export interface Meter {
+  /** From 0 to 1. Undefined: not known. */
+  readonly share: number | undefined;
+  readonly text: string;
+}
+
+export interface Host {
+  readonly name: string;
+  readonly state: Badge;
+  readonly cpu: Meter;
+  readonly memory: Meter;
+  readonly guestCount: number;
+  /** The first ones; those in trouble come first. */
+  readonly guests: readonly { readonly name: string; readonly state: Badge }[];
+}
+
+export type Reach = "up" | "slow" | "down" | "unknown" | "self";
+
+export interface Link {
+  readonly title: string;
+  readonly nodes: readonly string[];
+  /** As the node of the row reports it of the node of the column. */
+  readonly rows: readonly (readonly Reach[])[];
+}
+
+export interface GuestRow {
+  readonly name: string;
+  readonly state: Badge;
+  readonly node: string | undefined;
+  readonly target: string | undefined;
+  readonly ha: string | undefined;
+  readonly size: string;
+  readonly address: string | undefined;
+  /** Of the newest copy on another node. */
+  readonly copyTime: string | undefined;
+  readonly copyIsLate: boolean;
+  readonly backupTime: string | undefined;
+}
+
+export interface GuestList {
+  readonly kind: "guests";
+  readonly guests: readonly GuestRow[];
+}
+
+/** A move, a replication run, a backup or a restore. */
+export interface Transfer {
+  readonly key: string;
+  readonly guest: string;
+  readonly what: string;
+  readonly state: Badge;
+  readonly time: string | undefined;
+  readonly detail: string;
+  /** Undefined: it has ended. */
+  readonly progress: Meter | undefined;
+}
+
+export interface EventRow {
+  readonly time: string;
+  readonly object: string;
+  readonly reason: Badge;
+  readonly note: string;
+}
+
+/** A copy, a backup, a snapshot or a recovery point. */
+export interface Kept {
+  readonly name: string;
+  readonly place: string;
+  /** Of its data. */
+  readonly time: string | undefined;
+  readonly state: Badge;
+  readonly note: string;
+  readonly action?: Action | undefined;
+}
+
+export type Facts = readonly (readonly [label: string, value: string])[];
+
+export interface GuestView {
+  readonly kind: "guest";
+  readonly row: GuestRow;
+  readonly facts: Facts;
+  readonly problems: readonly Problem[];
+  readonly reasons: readonly string[];
+  readonly verdicts: readonly { readonly node: string; readonly data: string; readonly verdict: Badge }[];
+  readonly transfers: readonly Transfer[];
+  readonly copies: readonly Kept[];
+  readonly backups: readonly Kept[];
+  readonly snapshots: readonly Kept[];
+  readonly recoveryPoints: readonly Kept[];
+  /** Undefined: the user may not read them. */
+  readonly events: readonly EventRow[] | undefined;
+  readonly yaml: string;
+  readonly hasConsole: boolean;
+  readonly actions: readonly Action[];
+}
+
+export interface HostView {
+  readonly kind: "host";
+  readonly host: Host;
+  readonly facts: Facts;
+  readonly problems: readonly Problem[];
+  readonly guests: readonly GuestRow[];
+  /** Undefined: it is lost already, or has not joined. */
+  readonly loss: Loss | undefined;
+  readonly actions: readonly Action[];
+}
+
+export interface Loss {
+  readonly summary: Badge;
+  readonly warnings: readonly string[];
+  readonly fates: readonly {
+    readonly guest: string;
+    readonly outcome: Badge;
+    readonly to: string | undefined;
+    readonly note: string;
+  }[];
+  readonly command: string;
+}
+
+export interface Activity {
+  readonly kind: "activity";
+  readonly transfers: readonly Transfer[];
+  readonly events: readonly EventRow[] | undefined;
+}
+
+export interface FailoverView {
+  readonly kind: "failover";
+  readonly title: string;
+  readonly time: string;
+  readonly svg: string;
+  readonly guests: readonly {
+    readonly name: string;
+    readonly to: string;
+    readonly ran: Badge;
+    readonly data: string;
+  }[];
+  readonly holds: boolean;
+  readonly steps: readonly { readonly holds: boolean; readonly says: string }[];
+  readonly commands: readonly string[];
+}

@@ -1,0 +1,111 @@
+import { h, render, type VNode } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Badge, View } from "../model.ts";
+import { activity, failover, host } from "./details.ts";
+import { Guests, guest } from "./guests.ts";
+import { connect, heard, route, useRedraw, viewPath } from "./link.ts";
+import { overview } from "./overview.ts";
+import { type Content, el, note } from "./parts.ts";
+
+const SECTIONS = { "": "Overview", guests: "Guests", activity: "Activity", failover: "Last failover" };
+
+interface Doubt {
+  readonly title: string;
+  readonly text: string;
+}
+
+function App(): Content {
+  useRedraw("news");
+  const [showsLast, setShowsLast] = useState(false);
+  const main = useRef<HTMLElement>(null);
+  const path = viewPath();
+  const shown = heard.shown?.path === path ? heard.shown : undefined;
+  const doubt = doubtOf(shown?.outOfDate);
+  const [section = "", name] = route();
+  useEffect(() => {
+    const place = name || SECTIONS[section as keyof typeof SECTIONS];
+    document.title = [doubt?.title, place, heard.heartbeat?.namespace, "Quorate"].filter(Boolean).join(" · ");
+    if (doubt === undefined) setShowsLast(false);
+  });
+  useEffect(() => {
+    scrollTo(0, 0);
+    if (location.hash !== "") main.current?.focus({ preventScroll: true });
+  }, [path]);
+  const toggle = el(
+    "button",
+    { onClick: () => setShowsLast(!showsLast) },
+    `${showsLast ? "Hide" : "Show"} the last known state`,
+  );
+  return [
+    topBar(section, doubt),
+    el(
+      "main",
+      { ref: main, tabIndex: -1 },
+      doubt &&
+        el("div.banner.bad.doubt", { role: "alert" }, el("h1", doubt.title), el("p", doubt.text), shown && toggle),
+      el(
+        doubt ? "div.view.stale" : "div.view",
+        { key: path, hidden: doubt !== undefined && !showsLast },
+        shown === undefined ? el("p.note.loading", "Loading…") : contentOf(shown.view, doubt === undefined),
+      ),
+    ),
+    el("footer.end", el("a", { href: "licenses.txt" }, "Licenses")),
+    el("div", { id: "toasts", role: "status" }),
+  ];
+}
+
+/** Why what the page has heard cannot be believed. */
+function doubtOf(outOfDate: string | undefined): Doubt | undefined {
+  const lost = heard.heartbeat?.lost;
+  if (heard.isCutOff)
+    return {
+      title: "No connection to the plugin",
+      text: "kubectl quorate ui has ended or is suspended. Start it again, and open the new address that it prints.",
+    };
+  if (lost !== undefined)
+    return {
+      title: "No connection to the API server",
+      text: `The state of the cluster is not known. Guests run on without the API server, and this page reconnects by itself.\n${lost}`,
+    };
+  return outOfDate === undefined ? undefined : { title: "The cluster does not report", text: outOfDate };
+}
+
+function topBar(section: string, doubt: Doubt | undefined): VNode {
+  const { namespace, user } = heard.heartbeat ?? {};
+  const state: Badge = doubt
+    ? { text: "Not live", tone: "bad" }
+    : namespace
+      ? { text: "Live", tone: "good" }
+      : { text: "Connecting", tone: "idle" };
+  const links = Object.entries(SECTIONS).map(([path, title]) =>
+    el("a", { href: `#/${path}`, "aria-current": path === (section === "hosts" ? "" : section) && "page" }, title),
+  );
+  return el(
+    "header.top",
+    el("a.brand", { href: "#/" }, el("img", { src: "ui/page/icon.svg", alt: "" }), "Quorate", note(namespace)),
+    el("nav.tabs", { "aria-label": "Cluster" }, links),
+    el("div.who", note(user), el(`span.status.${state.tone}`, state.text)),
+  );
+}
+
+function contentOf(view: View, isKnown: boolean): Content {
+  switch (view.kind) {
+    case "overview":
+      return overview(view, isKnown);
+    case "guests":
+      return h(Guests, view);
+    case "guest":
+      return guest(view, route()[2]);
+    case "host":
+      return host(view);
+    case "activity":
+      return activity(view);
+    case "failover":
+      return failover(view);
+    case "missing":
+      return el("div.card.empty", el("h1", view.title), note(view.message));
+  }
+}
+
+connect();
+render(h(App, null), document.body.appendChild(document.createElement("div")));

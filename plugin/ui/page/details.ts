@@ -1,0 +1,103 @@
+/** A host, the activity, and the last failover. */
+import type { Activity, FailoverView, HostView, Loss } from "../model.ts";
+import { actionButtons } from "./dialog.ts";
+import { eventTable, guestTable, problemCard, transferTable } from "./lists.ts";
+import {
+  age,
+  badge,
+  type Content,
+  card,
+  command,
+  el,
+  facts,
+  guestLink,
+  heading,
+  hostLink,
+  meter,
+  note,
+  table,
+} from "./parts.ts";
+
+export function host({
+  host: { name, state, cpu, memory },
+  facts: pairs,
+  problems,
+  guests,
+  loss,
+  actions,
+}: HostView): Content {
+  return [
+    heading(name, badge(state), actionButtons(actions)),
+    problemCard(problems),
+    el(
+      "div.columns",
+      card("Details", meter("CPU", cpu), meter("Memory", memory), facts(pairs)),
+      card(
+        "What if this host is lost?",
+        loss === undefined ? note("It is not a member now, so there is nothing to forecast.") : forecast(loss),
+      ),
+    ),
+    card("Guests", guests.length === 0 ? note("No guest is on this host.") : guestTable(guests)),
+  ];
+}
+
+function forecast({ summary, warnings, fates, command: text }: Loss): Content {
+  const cells = (fate: Loss["fates"][number]) => [
+    guestLink(fate.guest),
+    badge(fate.outcome),
+    hostLink(fate.to),
+    fate.note,
+  ];
+  return [
+    el(`p.banner.${summary.tone}`, summary.text),
+    warnings.map((warning) => el("p.banner.warn", warning)),
+    fates.length > 0 && table(["Guest", "Outcome", "On", "Notes"], fates, cells, 8),
+    command(text),
+  ];
+}
+
+export function activity({ transfers, events }: Activity): Content {
+  return [
+    heading("Activity"),
+    card(
+      "Moves, replication, backups and restores",
+      transfers.length === 0 ? note("Nothing has run yet.") : transferTable(transfers),
+    ),
+    card("Events", eventTable(events)),
+  ];
+}
+
+export function failover({ title, time, svg, guests, holds, steps, commands }: FailoverView): Content {
+  // As an image, an SVG can run no script and load nothing.
+  const picture = el("img", { src: `data:image/svg+xml,${encodeURIComponent(svg)}`, alt: `Timeline: ${title}` });
+  const verdict = badge(
+    holds ? { text: "The proof holds", tone: "good" } : { text: "The proof does not hold", tone: "bad" },
+  );
+  const cells = (guest: FailoverView["guests"][number]) => [
+    guestLink(guest.name),
+    hostLink(guest.to),
+    badge(guest.ran),
+    guest.data,
+  ];
+  return [
+    heading("Last failover", [verdict, note(age(time))]),
+    card(title, el("div.timeline", { tabIndex: 0 }, picture)),
+    el(
+      "div.columns",
+      card(
+        "Recovered guests",
+        guests.length === 0
+          ? note("No guest was recovered.")
+          : table(["Guest", "On", "Ran", "Its data"], guests, cells, 10),
+      ),
+      card(
+        "Proof that the host was off",
+        el(
+          "ol.proof",
+          steps.map((step) => el(step.holds ? "li.good" : "li.bad", step.holds || el("b", "Fails: "), step.says)),
+        ),
+        commands.map(command),
+      ),
+    ),
+  ];
+}

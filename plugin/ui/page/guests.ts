@@ -1,0 +1,118 @@
+import { h } from "preact";
+import { useState } from "preact/hooks";
+import type { GuestList, GuestRow, GuestView, Kept } from "../model.ts";
+import { Console } from "./console.ts";
+import { actionButton, actionButtons } from "./dialog.ts";
+import { eventTable, guestTable, placeOf, problemCard, transferTable } from "./lists.ts";
+import { age, badge, type Content, card, el, facts, heading, hostLink, note, table } from "./parts.ts";
+
+const FILTERS: Readonly<Record<string, (guest: GuestRow) => boolean>> = {
+  All: () => true,
+  Running: ({ state }) => state.tone === "good",
+  Stopped: ({ state }) => state.tone === "idle",
+  Other: ({ state }) => state.tone === "bad" || state.tone === "warn",
+};
+
+export function Guests({ guests }: GuestList): Content {
+  const [text, setText] = useState("");
+  const [filter, setFilter] = useState("All");
+  if (guests.length === 0)
+    return [
+      heading("Guests"),
+      el("div.card.empty", el("h2", "No guests yet"), note("Create a machine with kubectl quorate create guest.")),
+    ];
+  const words = text.toLowerCase().split(/\s+/);
+  const matching = guests.filter(({ name, node = "", address = "", state }) =>
+    words.every((word) => `${name} ${node} ${address} ${state.text}`.toLowerCase().includes(word)),
+  );
+  const shown = matching.filter((guest) => FILTERS[filter]?.(guest));
+  const onInput = (event: Event) => setText((event.target as HTMLInputElement).value);
+  const search = {
+    type: "search",
+    placeholder: "Filter by name, host or address",
+    "aria-label": "Filter",
+    value: text,
+    onInput,
+  };
+  const buttons = Object.entries(FILTERS).map(([name, test]) =>
+    el(
+      "button",
+      { "aria-pressed": name === filter, onClick: () => setFilter(name) },
+      name,
+      " ",
+      el("span.note", matching.filter(test).length),
+    ),
+  );
+  return [
+    heading("Guests", undefined, el("div.actions", el("div.segments", buttons), el("input", search))),
+    el("div.card", shown.length === 0 ? note("No guest matches.") : guestTable(shown)),
+  ];
+}
+
+const TABS = { "": "Summary", console: "Console", screen: "Screen", events: "Events", yaml: "YAML" };
+
+export function guest(view: GuestView, tab = ""): Content {
+  const { row, hasConsole, actions } = view;
+  const tabs = Object.entries(TABS)
+    .filter(([path]) => hasConsole || path === tab || (path !== "console" && path !== "screen"))
+    .map(([path, title]) =>
+      el("a", { key: path, href: `#/guests/${row.name}/${path}`, "aria-current": path === tab && "page" }, title),
+    );
+  return [
+    heading(row.name, [badge(row.state), row.node && note(["on ", placeOf(row)])], actionButtons(actions)),
+    el("nav.tabs", { "aria-label": "Guest" }, tabs),
+    tabOf(view, tab),
+  ];
+}
+
+function tabOf(view: GuestView, tab: string): Content {
+  const { name } = view.row;
+  if (tab === "console" || tab === "screen")
+    return h(Console, { key: tab, guest: name, type: tab === "screen" ? "VNC" : "Serial" });
+  if (tab === "events") return el("div.card", eventTable(view.events));
+  if (tab === "yaml") return el("pre.card", { tabIndex: 0 }, view.yaml);
+  const { problems, reasons, verdicts, transfers, copies, backups, snapshots, recoveryPoints } = view;
+  const hosts = table(
+    ["Host", "Its data", "Verdict"],
+    verdicts,
+    ({ node, data, verdict }) => [hostLink(node), data, el(`span.verdict.${verdict.tone}`, verdict.text)],
+    6,
+  );
+  return [
+    problemCard(problems),
+    el(
+      "div.columns",
+      card("Details", facts(view.facts)),
+      card(
+        "Why it is where it is",
+        el(
+          "ul.reasons",
+          reasons.map((reason) => el("li", reason)),
+        ),
+        verdicts.length > 0 && hosts,
+      ),
+    ),
+    transfers.length > 0 && card("Activity", transferTable(transfers, true)),
+    keptCard("Copies", "Host", copies, "No other host has a copy. A ReplicationJob or a ReplicationPolicy makes one."),
+    keptCard("Backups", "Store", backups, "It has no backup."),
+    keptCard("Snapshots", "Hosts", snapshots, "It has no snapshot."),
+    recoveryPoints.length > 0 && keptCard("Recovery points", "Host", recoveryPoints, ""),
+  ];
+}
+
+function keptCard(title: string, place: string, items: readonly Kept[], none: string): Content {
+  const cells = (item: Kept) => [
+    item.name,
+    item.place,
+    age(item.time),
+    badge(item.state),
+    item.note,
+    item.action && actionButton(item.action),
+  ];
+  if (items.length === 0) return el("section.card.brief", el("h2", title), note(none));
+  return el(
+    "section.card.kept",
+    el("h2", title),
+    table(["Name", place, "Data from", "State", "Notes", ""], items, cells, 10),
+  );
+}

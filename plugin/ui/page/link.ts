@@ -1,0 +1,115 @@
+/** The page's connection to the plugin, and all that it has heard there. */
+import { useEffect, useReducer } from "preact/hooks";
+import type { ActionRequest, FromPage, Heartbeat, ToPage } from "../model.ts";
+
+export type Outcome = Pick<ToPage & { type: "done" }, "failed" | "text">;
+
+const RECONNECT_MS = 1_000;
+/** The plugin sends a heartbeat each second. One that was suspended with Ctrl-Z keeps its socket open. */
+const SILENT_MS = 10_000;
+
+export const heard: {
+  heartbeat?: Heartbeat;
+  shown?: ToPage & { type: "view" };
+  isCutOff: boolean;
+} = { isCutOff: false };
+
+const listeners = { news: new Set<() => void>(), second: new Set<() => void>() };
+const pending = new Map<number, (outcome: Outcome) => void>();
+let socket: WebSocket | undefined;
+let silence: ReturnType<typeof setTimeout> | undefined;
+let clockOffsetMs = 0;
+let lastId = 0;
+
+/** The parts of the address after `#/`: section, name and tab. */
+export function route(): string[] {
+  return location.hash.replace(/^#\/?/, "").split("/");
+}
+
+/** The tabs of a guest are one view. */
+export function viewPath(): string {
+  return route().slice(0, 2).join("/");
+}
+
+export function openSocket(path: string): WebSocket {
+  const opened = new WebSocket(`ws://${location.host}${location.pathname}${path}`);
+  opened.binaryType = "arraybuffer";
+  return opened;
+}
+
+/** On the plugin's clock, which may be another computer's. */
+export function nowMs(): number {
+  return Date.now() + clockOffsetMs;
+}
+
+/** Draws the component again when there are news, or each second. */
+export function useRedraw(when: keyof typeof listeners): void {
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  useEffect(() => {
+    listeners[when].add(redraw);
+    if (when === "news") redraw();
+    return () => void listeners[when].delete(redraw);
+  }, [when]);
+}
+
+export function act(request: ActionRequest): Promise<Outcome> {
+  const id = ++lastId;
+  if (!send({ type: "act", id, request }))
+    return Promise.resolve({ failed: true, text: "Nothing was done: the plugin is not connected." });
+  return new Promise((resolve) => pending.set(id, resolve));
+}
+
+export function connect(): void {
+  addEventListener("hashchange", () => {
+    send({ type: "show", path: viewPath() });
+    tell("news");
+  });
+  setInterval(() => tell("second"), 1_000);
+  open();
+}
+
+function open(): void {
+  socket = openSocket("views");
+  socket.onopen = () => send({ type: "show", path: viewPath() });
+  socket.onmessage = ({ data }) => take(JSON.parse(data) as ToPage);
+  socket.onclose = () => {
+    const text = "The connection ended before the answer came. Check whether the action was carried out.";
+    for (const resolve of pending.values()) resolve({ failed: true, text });
+    pending.clear();
+    cutOff();
+    setTimeout(open, RECONNECT_MS);
+  };
+}
+
+function take(message: ToPage): void {
+  const before = [heard.isCutOff, heard.heartbeat?.namespace, heard.heartbeat?.lost].join();
+  clearTimeout(silence);
+  silence = setTimeout(cutOff, SILENT_MS);
+  heard.isCutOff = false;
+  if (message.type === "view") heard.shown = message;
+  if (message.type === "heartbeat") {
+    heard.heartbeat = message;
+    clockOffsetMs = message.nowMs - Date.now();
+  }
+  if (message.type === "done") {
+    pending.get(message.id)?.(message);
+    pending.delete(message.id);
+  }
+  if (message.type === "view" || before !== [false, heard.heartbeat?.namespace, heard.heartbeat?.lost].join())
+    tell("news");
+}
+
+function cutOff(): void {
+  heard.isCutOff = true;
+  tell("news");
+}
+
+function send(message: FromPage): boolean {
+  if (socket?.readyState !== WebSocket.OPEN) return false;
+  socket.send(JSON.stringify(message));
+  return true;
+}
+
+function tell(what: keyof typeof listeners): void {
+  for (const listener of listeners[what]) listener();
+}

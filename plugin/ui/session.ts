@@ -1,0 +1,107 @@
+/** One open page: it says which view it shows, and gets that view whenever it changes. */
+import type { WebSocket } from "ws";
+import { classify } from "../../lib/errors.ts";
+import { outOfDate } from "../attention.ts";
+import { readCluster, readSafeguards } from "../cluster-view.ts";
+import { clock } from "../command-line.ts";
+import type { Connection, ConnectionFlags } from "../connection.ts";
+import { failureOf } from "../failures.ts";
+import { harmless } from "../harmless.ts";
+import { statusReport } from "../reports.ts";
+import type { WatchedObjects } from "../watched-objects.ts";
+import { perform } from "./actions.ts";
+import type { FromPage, ToPage, View } from "./model.ts";
+import { shellWord } from "./page/shell.ts";
+import type { Rights } from "./rights.ts";
+import { viewAt } from "./views/routes.ts";
+
+export interface Backend extends Connection {
+  readonly objects: WatchedObjects;
+  readonly rights: Rights;
+  readonly user: string | undefined;
+  readonly flags: ConnectionFlags;
+}
+
+const HEARTBEAT_MS = 1_000;
+/** Some texts have ages in them, and heartbeats of agents are no change. */
+const REDRAW_MS = 5_000;
+/** A page that reads no more, as in a frozen tab, is dropped. It reconnects when it wakes. */
+const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
+
+export function serveViews(page: WebSocket, backend: Backend): void {
+  const { namespace, user, objects } = backend;
+  const send = (text: string) => (page.bufferedAmount > MAX_UNREAD_BYTES ? page.terminate() : page.send(text));
+  const beat = () => send(encode({ type: "heartbeat", namespace, user, nowMs: clock.wallMs(), lost: objects.lost }));
+  const timer = setInterval(beat, HEARTBEAT_MS);
+  let showing = new AbortController();
+  const show = (path: string) => {
+    showing.abort();
+    showing = new AbortController();
+    const { signal } = showing;
+    let sent = "";
+    const draw = async () => {
+      const text = encode(await viewMessage(backend, path));
+      if (text !== sent && !signal.aborted) send(text);
+      sent = text;
+    };
+    void objects.follow(draw, REDRAW_MS, signal);
+  };
+  const act = async ({ id, request }: FromPage & { type: "act" }) => {
+    try {
+      send(encode({ type: "done", id, failed: false, text: await perform(backend, request) }));
+    } catch (error) {
+      send(encode({ type: "done", id, failed: true, text: textOf(error) }));
+    }
+  };
+  page.on("message", (data) => {
+    const message = decode(String(data));
+    if (message?.type === "show" && typeof message.path === "string") show(message.path);
+    else if (message?.type === "act") void act(message);
+    else page.close(1008);
+  });
+  page.once("close", () => {
+    clearInterval(timer);
+    showing.abort();
+  });
+  beat();
+}
+
+async function viewMessage({ objects, namespace, rights, flags }: Backend, path: string): Promise<ToPage> {
+  const where = (["context", "kubeconfig"] as const).flatMap((flag) =>
+    flags[flag] === undefined ? [] : `--${flag} ${shellWord(flags[flag])}`,
+  );
+  try {
+    const cluster = await readCluster(objects, namespace, clock.wallMs());
+    const safeguards = await readSafeguards(objects, namespace);
+    const view = await viewAt(path, {
+      objects,
+      cluster,
+      safeguards,
+      status: statusReport(cluster, safeguards),
+      may: async (...needed) => objects.lost === undefined && rights.has(...needed),
+      kubectl: (words) => ["kubectl", words, "-n", namespace, ...where].join(" "),
+    });
+    return { type: "view", path, view, outOfDate: outOfDate(cluster) };
+  } catch (error) {
+    const title = classify(error).reason.endsWith("NotFound") ? "Not found" : "This cannot be shown";
+    const view: View = { kind: "missing", title, message: textOf(error) };
+    return { type: "view", path, view, outOfDate: undefined };
+  }
+}
+
+function textOf(error: unknown): string {
+  return failureOf(error).text.replace(/^error: /, "");
+}
+
+/** Control characters could reverse the direction of text on the page, or be pasted into a terminal. */
+function encode(message: ToPage): string {
+  return JSON.stringify(message, (_, value: unknown) => (typeof value === "string" ? harmless(value) : value));
+}
+
+function decode(text: string): FromPage | undefined {
+  try {
+    return JSON.parse(text) as FromPage;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,130 @@
+import {
+  BACKUPS,
+  type Backup,
+  findCondition,
+  hasEnded,
+  type Migration,
+  RESTORES,
+  type ReplicationJob,
+  type Restore,
+  type TransferProgress,
+} from "../../../crds/index.ts";
+import { EVENTS, type Event, ForbiddenError } from "../../../kube/index.ts";
+import { bytes, progressText } from "../../age.ts";
+import { timeOfEvent } from "../../cluster-view.ts";
+import { outcomeOf } from "../../show-replication.ts";
+import type { Activity, EventRow, Meter, Transfer } from "../model.ts";
+import { all, badgeOf, joined, newestFirst, type Scene } from "./scene.ts";
+
+const MOST_TRANSFERS = 100;
+const MOST_EVENTS = 100;
+const PHASES: Readonly<Record<string, string>> = {
+  Disks: "Copying disks",
+  Memory: "Copying memory",
+  HandedOver: "Handed over",
+};
+
+export async function activity(scene: Scene): Promise<Activity> {
+  const [transfers, events] = await Promise.all([transfersOf(scene), eventsOf(scene)]);
+  return { kind: "activity", transfers: transfers.slice(0, MOST_TRANSFERS), events };
+}
+
+/** Those that are under way first, then the newest. Of each job only the last run is known. */
+export async function transfersOf(scene: Scene): Promise<Transfer[]> {
+  const [backups, restores] = await Promise.all([all(scene, BACKUPS), all(scene, RESTORES)]);
+  const { migrations, jobs } = scene.cluster;
+  const runs = jobs.filter(({ status }) => status?.state === "Running" || status?.lastRun);
+  const found = [
+    ...migrations.map(ofMove),
+    ...restores.map((restore) =>
+      ofStore(
+        restore,
+        restore.status?.guestName ?? restore.spec.guestName ?? "",
+        `Restore of ${restore.spec.backupName}`,
+      ),
+    ),
+    ...backups.map((backup) => ofStore(backup, backup.spec.guestName, `Backup to ${backup.spec.storeName}`)),
+    ...runs.map(ofRun),
+  ];
+  const running = found.filter(({ progress }) => progress !== undefined);
+  return [...running, ...newestFirst(found.filter(({ progress }) => progress === undefined))];
+}
+
+function meterOf(progress: TransferProgress | undefined): Meter {
+  const share = progress?.total ? Math.min(1, (progress.bytes ?? 0) / progress.total) : undefined;
+  return { share, text: progress === undefined ? "" : progressText(progress) };
+}
+
+function ofMove(migration: Migration): Transfer {
+  const { metadata, spec, status = {} } = migration;
+  const { state = "Pending", phase, mode, sourceNodeName: from, downtimeMilliseconds: pause } = status;
+  const isOver = state === "Succeeded" || state === "Failed";
+  return {
+    key: `move/${metadata.name}`,
+    guest: spec.guestName,
+    what: joined([mode === "Live" ? "Live move" : "Move", from && `from ${from}`, `to ${spec.targetNodeName}`], " "),
+    state: isOver ? badgeOf(state) : { text: PHASES[phase ?? ""] ?? phase ?? state, tone: "busy" },
+    time: status.completionTime ?? metadata.creationTimestamp,
+    detail:
+      state === "Succeeded" && pause !== undefined
+        ? `it stood still for ${pause} ms`
+        : (findCondition(migration, "Succeeded")?.message ?? ""),
+    progress: isOver ? undefined : meterOf(status.progress),
+  };
+}
+
+function ofStore(object: Backup | Restore, guest: string, what: string): Transfer {
+  const { kind, metadata, status = {} } = object;
+  const { phase = "Pending" } = status;
+  const { addedBytes, dataTime } = object.kind === "Backup" ? (object.status ?? {}) : {};
+  return {
+    key: `${kind}/${metadata.name}`,
+    guest,
+    what,
+    state: hasEnded(object) ? badgeOf(phase) : { text: phase, tone: "busy" },
+    time: status.completionTime ?? dataTime ?? metadata.creationTimestamp,
+    detail:
+      phase === "Completed" && addedBytes !== undefined
+        ? `${bytes(addedBytes)} added`
+        : (findCondition(object, "Ready")?.message ?? ""),
+    progress: hasEnded(object) ? undefined : meterOf(status.progress),
+  };
+}
+
+function ofRun(job: ReplicationJob): Transfer {
+  const { metadata, spec, status = {} } = job;
+  const { outcome = "Interrupted", startTime, completionTime } = status.lastRun ?? {};
+  const runs = status.state === "Running";
+  return {
+    key: `run/${metadata.name}`,
+    guest: spec.guestName,
+    what: `Replication to ${status.targetNodeName ?? spec.targetNodeName}`,
+    state: runs ? { text: "Running", tone: "busy" } : badgeOf(outcome),
+    time: runs ? (status.lastAttemptTime ?? startTime) : (completionTime ?? startTime),
+    detail: runs ? "" : (outcomeOf(job)?.slice(`${metadata.name}: `.length) ?? ""),
+    progress: runs ? meterOf(status.progress) : undefined,
+  };
+}
+
+/** The newest first. Undefined when the user may not read events. */
+export async function eventsOf(
+  { objects, cluster }: Scene,
+  only: (event: Event) => boolean = () => true,
+): Promise<EventRow[] | undefined> {
+  try {
+    const { items } = await objects.list(EVENTS, { namespace: cluster.namespace });
+    const rows = items.filter(only).map((event): EventRow => {
+      const { regarding, reason, type, note = "", series } = event;
+      return {
+        time: timeOfEvent(event),
+        object: `${regarding.kind} ${regarding.name}`,
+        reason: { text: reason, tone: type === "Warning" ? "warn" : "idle" },
+        note: series === undefined ? note : `${note} (${series.count} times)`,
+      };
+    });
+    return newestFirst(rows).slice(0, MOST_EVENTS);
+  } catch (error) {
+    if (error instanceof ForbiddenError) return undefined;
+    throw error;
+  }
+}

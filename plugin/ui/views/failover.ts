@@ -1,0 +1,45 @@
+import { drawSvg } from "../../../timeline/index.ts";
+import { duration } from "../../age.ts";
+import { readEvents } from "../../cluster-view.ts";
+import { findFailover } from "../../failover-facts.ts";
+import { failoverPicture } from "../../failover-picture.ts";
+import { checkFence } from "../../prove.ts";
+import type { FailoverView, Missing } from "../model.ts";
+import type { Scene } from "./scene.ts";
+
+/** What `timeline` and `prove` show of the last fence. */
+export async function failoverView({ objects, cluster, kubectl }: Scene): Promise<FailoverView | Missing> {
+  const facts = findFailover({ ...cluster, events: await readEvents(objects, cluster.namespace) }, undefined);
+  const node = cluster.nodes.find(({ metadata }) => metadata.name === facts?.node);
+  const proof = node && checkFence(node);
+  if (facts === undefined || proof === undefined) {
+    const message =
+      "When a host is lost and fenced, this page shows each second of the failover, and the proof that the host was off.";
+    return { kind: "missing", title: "No failover is on record", message };
+  }
+  const picture = failoverPicture(facts);
+  const ages = new Map(
+    cluster.resources.map(({ metadata, status }) => [metadata.name, status?.lastFailover?.ageOfDataSeconds]),
+  );
+  return {
+    kind: "failover",
+    title: picture.title,
+    time: new Date(facts.fencedMs).toISOString(),
+    svg: drawSvg({ ...picture, title: "", width: 1160 }),
+    guests: facts.guests.map(({ name, target, runsMs }) => {
+      const age = ages.get(name);
+      return {
+        name,
+        to: target,
+        ran:
+          runsMs === undefined
+            ? { text: "Not yet", tone: "warn" }
+            : { text: `after ${((runsMs - facts.beganMs) / 1000).toFixed(1)} s`, tone: "good" },
+        data: age === undefined ? "" : `${duration(age * 1000)} old`,
+      };
+    }),
+    holds: proof.holds,
+    steps: proof.steps,
+    commands: ["timeline", "prove"].map((command) => kubectl(`quorate ${command} ${facts.node}`)),
+  };
+}

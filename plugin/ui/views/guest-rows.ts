@@ -1,0 +1,64 @@
+import { BACKUPS, type Backup, bytesOf, type Guest } from "../../../crds/index.ts";
+import { bytes } from "../../age.ts";
+import type { GuestReport, JobReport } from "../../reports.ts";
+import type { Badge, GuestRow } from "../model.ts";
+import { all, badgeOf, byNumber, type Scene } from "./scene.ts";
+
+/** What HA does with a guest says more than that its process is gone. */
+const HA_STATES: Readonly<Record<string, Badge>> = {
+  Fence: { text: "Waits for fence", tone: "bad" },
+  Recovery: { text: "Waits for a host", tone: "bad" },
+  Error: { text: "Error", tone: "bad" },
+};
+
+export function guestState({ exists, state, ha, unconfirmedSince, targetNodeName, reason }: GuestReport): Badge {
+  if (!exists) return { text: "No Guest", tone: "bad" };
+  const ofHa = HA_STATES[ha?.state ?? ""];
+  if (ofHa !== undefined) return ofHa;
+  if (unconfirmedSince !== undefined) return badgeOf("Unknown");
+  if (targetNodeName !== undefined) return { text: "Moving", tone: "warn" };
+  if (state === "Running" && reason !== undefined) return { text: "Not ready", tone: "warn" };
+  return badgeOf(state ?? "Pending");
+}
+
+export async function guestRows(scene: Scene, only: (guest: GuestReport) => boolean = () => true): Promise<GuestRow[]> {
+  const guests = new Map(scene.cluster.guests.map((guest) => [guest.metadata.name, guest]));
+  const jobs = Map.groupBy(scene.status.replicationJobs, ({ guestName }) => guestName);
+  const backups = Map.groupBy((await all(scene, BACKUPS)).filter(isRestorable), ({ spec }) => spec.guestName);
+  return scene.status.guests
+    .filter(only)
+    .map((report) => rowOf(report, guests.get(report.name), jobs.get(report.name), backups.get(report.name)))
+    .sort((a, b) => byNumber(a.name, b.name));
+}
+
+export function isRestorable({ spec, status }: Backup): boolean {
+  return status?.phase === "Completed" && spec.state !== "Discarded";
+}
+
+/** A job to the guest's own node has nothing to do. */
+export function isElsewhere({ sourceNodeName, targetNodeName }: JobReport): boolean {
+  return sourceNodeName !== targetNodeName;
+}
+
+function rowOf(
+  report: GuestReport,
+  guest?: Guest,
+  jobs: readonly JobReport[] = [],
+  backups: readonly Backup[] = [],
+): GuestRow {
+  const newest = (times: readonly (string | undefined)[]) => times.filter(Boolean).sort().at(-1);
+  const copies = jobs.filter((job) => isElsewhere(job) && job.targetNodeName !== report.nodeName);
+  const { cpu, memory } = guest?.spec.resources ?? {};
+  return {
+    name: report.name,
+    state: guestState(report),
+    node: report.nodeName,
+    target: report.targetNodeName,
+    ha: report.ha?.state,
+    size: memory === undefined ? "" : `${cpu} CPU, ${bytes(bytesOf(memory))}`,
+    address: guest?.status?.addresses?.[0],
+    copyTime: newest(copies.map(({ lastSyncTime }) => lastSyncTime)),
+    copyIsLate: copies.length > 0 && copies.every(({ fresh }) => fresh === false),
+    backupTime: newest(backups.map(({ status }) => status?.dataTime)),
+  };
+}

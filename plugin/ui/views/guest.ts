@@ -1,0 +1,193 @@
+import { dump } from "js-yaml";
+import { BACKUPS, findCondition, GUEST_SNAPSHOTS, type Guest, RECOVERY_POINTS } from "../../../crds/index.ts";
+import { bytes, until } from "../../age.ts";
+import { notFound } from "../../failures.ts";
+import type { JobReport } from "../../reports.ts";
+import { CAUSES } from "../../show-recovery-points.ts";
+import { type WhyReport, whyReport } from "../../why-report.ts";
+import { offer } from "../actions.ts";
+import type { Action, Badge, Facts, GuestRow, GuestView, Kept } from "../model.ts";
+import { eventsOf, transfersOf } from "./activity.ts";
+import { guestRows, isElsewhere, isRestorable } from "./guest-rows.ts";
+import { problemsOf } from "./problems.ts";
+import { all, badgeOf, byNumber, factsOf, joined, newestFirst, type Scene } from "./scene.ts";
+
+const MOST_TRANSFERS = 5;
+
+/** @throws QuorateError GuestNotFound */
+export async function guestView(scene: Scene, name: string): Promise<GuestView> {
+  const { cluster, status } = scene;
+  const [row] = await guestRows(scene, (guest) => guest.name === name);
+  if (row === undefined) throw notFound("Guest", "guests", name, cluster.namespace);
+  const guest = cluster.guests.find(({ metadata }) => metadata.name === name);
+  const resource = cluster.resources.find(({ metadata }) => metadata.name === name);
+  const jobs = status.replicationJobs.filter(({ guestName }) => guestName === name);
+  const why = whyReport(cluster, name, []);
+  const isIts = (kind = "", object = "") =>
+    kind === "ReplicationJob"
+      ? jobs.some((job) => job.name === object)
+      : object === name && /^(Guest|HAResource)$/.test(kind);
+  const consoleRights = [
+    { verb: "create", resource: "consolesessions" },
+    { verb: "create", resource: "guests", subresource: "console", name },
+  ] as const;
+  const [kept, copies, transfers, events, actions, hasConsole] = await Promise.all([
+    keptOf(scene, name),
+    Promise.all(jobs.map((job) => copyOf(scene, job))),
+    transfersOf(scene),
+    eventsOf(scene, ({ regarding }) => isIts(regarding.kind, regarding.name)),
+    guest === undefined ? [] : actionsOf(scene, guest, row, why),
+    guest?.spec.machine !== undefined && scene.may(...consoleRights),
+  ]);
+  return {
+    kind: "guest",
+    row,
+    facts: guest === undefined ? [] : guestFacts(scene, guest, why),
+    problems: problemsOf(scene, (problem) => isIts(problem.kind, problem.name)),
+    reasons: why.reasons,
+    verdicts: (why.ha?.nodes ?? [])
+      .map(({ node, data, verdict, possible }) => ({
+        node,
+        data,
+        verdict: { text: verdict, tone: possible ? "good" : "idle" } as const,
+      }))
+      .sort((a, b) => byNumber(a.node, b.node)),
+    transfers: transfers.filter((each) => each.guest === name).slice(0, MOST_TRANSFERS),
+    copies,
+    ...kept,
+    events,
+    yaml: [guest, resource]
+      .flatMap((object) => (object ? dump(object, { lineWidth: -1, noRefs: true }) : []))
+      .join("---\n"),
+    hasConsole,
+    actions,
+  };
+}
+
+function guestFacts({ cluster }: Scene, guest: Guest, { ha }: WhyReport): Facts {
+  const { spec, status = {}, metadata } = guest;
+  const node = cluster.nodes.find((each) => each.metadata.name === status.nodeName);
+  const usage =
+    status.state === "Running" ? node?.status?.usage?.guests?.find(({ name }) => name === metadata.name) : undefined;
+  const restart = findCondition(guest, "RestartRequired");
+  return factsOf({
+    Kind: joined([status.kind, status.vmid !== undefined && `vmid ${status.vmid}`]),
+    Addresses: status.addresses?.join(", "),
+    CPU: joined([String(spec.resources.cpu), usage && `${(usage.cpuMillicores / 1000).toFixed(2)} in use`]),
+    Memory: joined([spec.resources.memory, usage && `${bytes(usage.memoryBytes)} in use`]),
+    Disks: spec.volumes?.map(({ name, size, storageName }) => `${name}: ${size} on ${storageName}`).join("\n"),
+    Networks: spec.machine?.networks
+      ?.map(({ name, bridge, vlan }) => joined([`${name}: ${bridge}`, vlan !== undefined && `VLAN ${vlan}`]))
+      .join("\n"),
+    Image: spec.machine?.image,
+    Unit: spec.service?.unit,
+    HA:
+      ha === undefined
+        ? "not under HA"
+        : joined([ha.state, ha.state !== ha.requestedState && `wanted ${ha.requestedState}`]),
+    Rules: ha?.rules.map(({ name, says, inForce }) => `${name}: ${says}${inForce ? "" : " (not in force)"}`).join("\n"),
+    "Needs a restart": restart?.status === "True" ? restart.message : undefined,
+  });
+}
+
+async function copyOf(scene: Scene, job: JobReport): Promise<Kept> {
+  const { name, targetNodeName, lastSyncTime, intervalSeconds, schedule, message } = job;
+  const next = until(job.nextSyncTime, scene.cluster.nowMs);
+  const action = isElsewhere(job) ? await offer(scene, "run", name) : undefined;
+  const usual = joined([
+    intervalSeconds === undefined ? schedule : `every ${intervalSeconds}s`,
+    next && `next ${next}`,
+  ]);
+  return { name, place: targetNodeName, time: lastSyncTime, state: copyState(job), note: message ?? usual, action };
+}
+
+function copyState(job: JobReport): Badge {
+  const { state = "Pending", fresh, lastSyncTime } = job;
+  if (!isElsewhere(job)) return { text: "Waiting", tone: "idle" };
+  if (state === "Running") return { text: "Sending", tone: "busy" };
+  if (state !== "Idle") return badgeOf(state);
+  return fresh === false || lastSyncTime === undefined
+    ? { text: "Behind", tone: "warn" }
+    : { text: "On schedule", tone: "good" };
+}
+
+async function keptOf(
+  scene: Scene,
+  guest: string,
+): Promise<Pick<GuestView, "backups" | "snapshots" | "recoveryPoints">> {
+  const [backups, snapshots, points] = await Promise.all([
+    all(scene, BACKUPS),
+    all(scene, GUEST_SNAPSHOTS),
+    all(scene, RECOVERY_POINTS),
+  ]);
+  const size = (count: number | undefined) => (count === undefined ? undefined : bytes(count));
+  return {
+    backups: newestFirst(
+      backups
+        .filter((backup) => backup.spec.guestName === guest && isRestorable(backup))
+        .map(({ metadata: { name }, spec, status }) => {
+          const note = joined([size(status?.diskBytes), spec.policyName && `by policy ${spec.policyName}`]);
+          return { name, place: spec.storeName, time: status?.dataTime, state: badgeOf("Completed"), note };
+        }),
+    ),
+    snapshots: newestFirst(
+      snapshots
+        .filter(({ spec }) => spec.guestName === guest)
+        .map(({ metadata: { name }, spec, status = {} }) => {
+          const ready = findCondition({ status }, "Ready");
+          const state: Badge =
+            ready?.status === "True" ? { text: "Ready", tone: "good" } : { text: ready?.reason ?? "New", tone: "warn" };
+          return {
+            name,
+            place: status.nodeNames?.join(", ") ?? "",
+            time: status.creationTime,
+            state,
+            note: spec.description ?? "",
+          };
+        }),
+    ),
+    recoveryPoints: newestFirst(
+      points
+        .filter(({ status }) => status?.guestName === guest)
+        .map(({ metadata: { name }, spec, status = {} }) => {
+          const expires = until(status.expiryTime, scene.cluster.nowMs);
+          const note = joined([
+            status.cause && CAUSES[status.cause],
+            size(status.bytes),
+            expires && `expires ${expires}`,
+          ]);
+          return {
+            name,
+            place: spec.location.node,
+            time: status.keptTime,
+            state: { text: spec.state, tone: "idle" } as const,
+            note,
+          };
+        }),
+    ),
+  };
+}
+
+async function actionsOf(scene: Scene, guest: Guest, row: GuestRow, { ha }: WhyReport): Promise<Action[]> {
+  const { name, node } = row;
+  const runs = guest.status?.state === "Running" || guest.status?.state === "Starting";
+  const isToRun = ha === undefined ? guest.spec.runStrategy === "Always" : ha.requestedState === "Started";
+  const hasDisks = (guest.spec.volumes ?? []).length > 0 && node !== undefined;
+  const verdicts = new Map(ha?.nodes.map((each) => [each.node, each]));
+  const isBarred = (host: string) => Number(verdicts.get(host)?.possible === false);
+  const hosts = scene.status.nodes
+    .filter((host) => host.name !== node && host.state === "Online")
+    .map((host) => ({ value: host.name, note: verdicts.get(host.name)?.verdict ?? "" }))
+    .sort((a, b) => isBarred(a.value) - isBarred(b.value) || byNumber(a.value, b.value));
+  const stores = scene.safeguards
+    .filter(({ kind }) => kind === "BackupStore")
+    .map(({ metadata }) => ({ value: metadata.name, note: "" }));
+  const offers = await Promise.all([
+    offer(scene, runs || isToRun ? "stop" : "start", name),
+    runs ? offer(scene, "restart", name) : undefined,
+    node !== undefined && row.target === undefined ? offer(scene, "move", name, hosts) : undefined,
+    hasDisks ? offer(scene, "snapshot", name) : undefined,
+    hasDisks ? offer(scene, "backup", name, stores) : undefined,
+  ]);
+  return offers.filter((action) => action !== undefined);
+}

@@ -1,0 +1,123 @@
+import { type ClusterNodeStatus, findCondition } from "../../../crds/index.ts";
+import { bytes, duration } from "../../age.ts";
+import { notFound } from "../../failures.ts";
+import type { GuestReport, NodeReport } from "../../reports.ts";
+import { nodeState } from "../../show-status.ts";
+import { forecastOf, whyNowhere } from "../../simulate.ts";
+import { offer } from "../actions.ts";
+import type { Badge, Host, HostView, Loss, Meter, Tone } from "../model.ts";
+import { guestRows, guestState } from "./guest-rows.ts";
+import { problemsOf } from "./problems.ts";
+import { byNumber, counted, factsOf, joined, type Scene, TONES } from "./scene.ts";
+
+const MOST_GUESTS = 8;
+const WORST_FIRST: readonly Tone[] = ["bad", "warn", "good", "idle"];
+
+export function hostsOf({ status, cluster }: Scene): Host[] {
+  const guests = Map.groupBy(status.guests, ({ nodeName }) => nodeName);
+  return status.nodes
+    .map((node, index) => hostOf(node, cluster.nodes[index]?.status, guests.get(node.name) ?? []))
+    .sort((a, b) => byNumber(a.name, b.name));
+}
+
+function hostOf(node: NodeReport, status: ClusterNodeStatus | undefined, guests: readonly GuestReport[]): Host {
+  const { cpu, memoryBytes } = status?.capacity ?? {};
+  const usage = node.agent.ready === false ? undefined : status?.usage;
+  const cores = usage?.cpuMillicores === undefined ? undefined : usage.cpuMillicores / 1000;
+  const rank = ({ tone }: Badge) => WORST_FIRST.indexOf(tone);
+  return {
+    name: node.name,
+    state: hostState(node),
+    cpu: meter(cores, cpu, (used) => used.toFixed(1), counted(cpu ?? 0, "core")),
+    memory: meter(usage?.memoryBytes, memoryBytes, bytes, bytes(memoryBytes ?? 0)),
+    guestCount: guests.length,
+    guests: guests
+      .map((guest) => ({ name: guest.name, state: guestState(guest) }))
+      .sort((a, b) => rank(a.state) - rank(b.state) || byNumber(a.name, b.name))
+      .slice(0, MOST_GUESTS),
+  };
+}
+
+function hostState(node: NodeReport): Badge {
+  if (node.state === "Online" && node.member === false) return { text: "Not a member", tone: "bad" };
+  if (node.state === "Online" && node.agent.ready === false) return { text: "Agent is silent", tone: "warn" };
+  const cell = nodeState(node, TONES);
+  return typeof cell === "string" ? { text: cell, tone: "idle" } : { text: cell.text, tone: cell.paint("") as Tone };
+}
+
+function meter(
+  used: number | undefined,
+  total: number | undefined,
+  format: (used: number) => string,
+  whole: string,
+): Meter {
+  if (!total) return { share: undefined, text: "not reported" };
+  return used === undefined
+    ? { share: undefined, text: whole }
+    : { share: Math.min(1, used / total), text: `${format(used)} of ${whole}` };
+}
+
+/** @throws QuorateError ClusterNodeNotFound */
+export async function hostView(scene: Scene, name: string): Promise<HostView> {
+  const { status, cluster } = scene;
+  const report = status.nodes.find((node) => node.name === name);
+  const node = cluster.nodes.find(({ metadata }) => metadata.name === name);
+  if (report === undefined || node === undefined)
+    throw notFound("ClusterNode", "clusternodes", name, cluster.namespace);
+  const { agent, corosync, watchdog } = report;
+  const { machines } = node.status ?? {};
+  const isHere = ({ nodeName }: GuestReport) => nodeName === name;
+  const storages = cluster.inventories.find(({ metadata }) => metadata.name === name)?.status?.storages ?? [];
+  const action = await offer(scene, report.availability === "Maintenance" ? "resume" : "drain", name);
+  return {
+    kind: "host",
+    host: hostOf(report, node.status, status.guests.filter(isHere)),
+    facts: factsOf({
+      Addresses: report.addresses.join(", "),
+      "Links up": report.linksUp,
+      "Node id": report.nodeId,
+      Votes: report.votes,
+      Watchdog: watchdog.summary,
+      Storages: storages.map((each) => `${each.name} (${each.state.toLowerCase()})`).join(", "),
+      Corosync: joined([corosync.version, corosync.running === false && "stopped"]),
+      Agent: joined([agent.version, agent.runsAs, agent.ready === false && agent.reason]),
+      QEMU: joined([machines?.version, machines?.accelerator]),
+    }),
+    problems: problemsOf(scene, (problem) => problem.kind === "ClusterNode" && problem.name === name),
+    guests: await guestRows(scene, isHere),
+    loss: findCondition(node, "Member")?.status === "True" ? lossOf(scene, name) : undefined,
+    actions: action === undefined ? [] : [action],
+  };
+}
+
+function lossOf({ cluster, kubectl }: Scene, name: string): Loss {
+  const { quorate, guests, overcommitted } = forecastOf(cluster, { lose: [name], drain: [] });
+  const down = guests.filter(({ to }) => to === undefined).length;
+  const fates = guests.map((fate) => {
+    const { guest, to, outcome, ageOfDataSeconds: age } = fate;
+    const data =
+      age === undefined
+        ? "its data are of unknown age"
+        : age === 0
+          ? "no data are lost"
+          : `the last ${duration(age * 1000)} are lost`;
+    const tone: Tone = to === undefined ? "bad" : "good";
+    return { guest, to, outcome: { text: outcome, tone }, note: outcome === "Recovered" ? data : whyNowhere(fate) };
+  });
+  const rest =
+    guests.length === 0
+      ? "No running guest is affected."
+      : `${counted(guests.length, "guest goes", "guests go")} on elsewhere.`;
+  const stay = `${down} of ${counted(guests.length, "guest")} ${down === 1 ? "stays" : "stay"} down.`;
+  return {
+    summary: !quorate
+      ? { text: "The cluster loses its quorum.", tone: "bad" }
+      : { text: `The cluster keeps its quorum. ${down > 0 ? stay : rest}`, tone: down > 0 ? "warn" : "good" },
+    warnings: overcommitted.map(
+      (each) =>
+        `${each.node} has ${bytes(each.memoryBytes)} of memory, and its guests would need ${bytes(each.neededBytes)}.`,
+    ),
+    fates: fates.sort((a, b) => Number(a.to !== undefined) - Number(b.to !== undefined) || byNumber(a.guest, b.guest)),
+    command: kubectl(`quorate simulate --lose ${name}`),
+  };
+}

@@ -1,0 +1,120 @@
+import { BACKUPS } from "../../../crds/index.ts";
+import { duration } from "../../age.ts";
+import { findFailover } from "../../failover-facts.ts";
+import type { Link, Overview, Reach } from "../model.ts";
+import { transfersOf } from "./activity.ts";
+import { guestState, isElsewhere, isRestorable } from "./guest-rows.ts";
+import { hostsOf } from "./hosts.ts";
+import { problemsOf } from "./problems.ts";
+import { all, badgeOf, byNumber, counted, joined, type Scene } from "./scene.ts";
+
+type Tile = Overview["tiles"][number];
+const MOST_TRANSFERS = 4;
+
+export async function overview(scene: Scene): Promise<Overview> {
+  const fence = findFailover({ ...scene.cluster, events: [] }, undefined);
+  return {
+    kind: "overview",
+    name: scene.status.cluster.name,
+    tiles: [quorumTile(scene), haTile(scene), guestTile(scene), copyTile(scene), await backupTile(scene)],
+    problems: problemsOf(scene),
+    transfers: (await transfersOf(scene)).slice(0, MOST_TRANSFERS),
+    hosts: hostsOf(scene),
+    links: linksOf(scene),
+    lastFence: fence && { node: fence.node, time: new Date(fence.fencedMs).toISOString(), guests: fence.guests.length },
+  };
+}
+
+function quorumTile({ status }: Scene): Tile {
+  const { quorate, votes } = status.cluster;
+  const title = "Quorum";
+  if (votes === undefined) return { title, text: "Unknown", tone: "warn", detail: "No host has reported" };
+  const detail = `${votes.present} of ${counted(votes.expected, "vote")}, ${votes.needed} needed`;
+  if (!quorate) return { title, text: "Not quorate", tone: "bad", detail };
+  return { title, text: "Quorate", tone: votes.present < votes.expected ? "warn" : "good", detail };
+}
+
+function haTile({ status }: Scene): Tile {
+  const { ha = "Not known yet", recoveryBoundMilliseconds: bound, quorate } = status.cluster;
+  const title = "High availability";
+  if (quorate === false) return { title, text: "Waiting", tone: "warn", detail: "No recovery without quorum" };
+  const when = bound === undefined ? "" : `Recovery begins within ${duration(bound)}`;
+  return { title, ...badgeOf(ha), detail: ha.startsWith("Disarm") ? "A lost host is not replaced" : when };
+}
+
+function guestTile({ status }: Scene): Tile {
+  const states = status.guests.map(guestState);
+  const count = (tone: string) => states.filter((state) => state.tone === tone).length;
+  const [bad, warn, stopped] = [count("bad"), count("warn"), count("idle")];
+  if (states.length === 0) return { title: "Guests", text: "None", tone: "idle", detail: "No guest exists yet" };
+  const underHa = status.guests.filter(({ ha }) => ha !== undefined).length;
+  const running = status.guests.filter((guest) => guest.state === "Running" && guestState(guest).tone !== "bad");
+  return {
+    title: "Guests",
+    text: bad > 0 ? `${bad} in trouble` : `${running.length} running`,
+    tone: bad > 0 ? "bad" : warn > 0 ? "warn" : "good",
+    detail: joined([
+      bad > 0 && `${running.length} running`,
+      stopped > 0 && `${stopped} stopped`,
+      `${underHa} under HA`,
+    ]),
+  };
+}
+
+function copyTile({ status }: Scene): Tile {
+  const jobs = status.replicationJobs.filter(isElsewhere);
+  const title = "Copies";
+  if (jobs.length === 0) return { title, text: "None", tone: "idle", detail: "No guest is replicated" };
+  const late = jobs.filter(({ fresh, lastSyncTime }) => fresh === false || lastSyncTime === undefined).length;
+  const detail = `${counted(jobs.length, "copy", "copies")} of ${counted(new Set(jobs.map((job) => job.guestName)).size, "guest")}`;
+  return late > 0
+    ? { title, text: `${late} behind`, tone: "warn", detail }
+    : { title, text: "On schedule", tone: "good", detail };
+}
+
+async function backupTile(scene: Scene): Promise<Tile> {
+  const title = "Backups";
+  if (!scene.safeguards.some(({ kind }) => kind === "BackupStore"))
+    return { title, text: "None", tone: "idle", detail: "There is no backup store" };
+  const saved = new Set((await all(scene, BACKUPS)).filter(isRestorable).map(({ spec }) => spec.guestName));
+  const guests = scene.cluster.guests.filter(({ spec }) => (spec.volumes ?? []).length > 0);
+  const covered = guests.filter(({ metadata }) => saved.has(metadata.name)).length;
+  const fails = scene.status.problems.some(({ kind }) => kind.startsWith("Backup"));
+  const share = `${covered} of ${guests.length}`;
+  if (fails) return { title, text: "Failing", tone: "bad", detail: `${share} guests have one` };
+  return {
+    title,
+    text: share,
+    tone: covered < guests.length ? "idle" : "good",
+    detail: "guests with disks have one",
+  };
+}
+
+function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
+  const members = nodes
+    .filter((node) => node.status?.nodeId !== undefined)
+    .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
+  // What a lost host said last need not hold any more.
+  const heard = new Set(
+    status.nodes.filter((node) => node.linksUp !== undefined && node.agent.ready !== false).map(({ name }) => name),
+  );
+  if (members.length < 2) return [];
+  return cluster.spec.links.map(({ number: given, network, optional }, index) => {
+    const number = given ?? index;
+    const rows = members.map((from) => {
+      const report = heard.has(from.metadata.name)
+        ? from.status?.linkStatus?.find((link) => link.number === number)
+        : undefined;
+      return members.map((to): Reach => {
+        const id = to.status?.nodeId ?? 0;
+        if (to === from) return "self";
+        if (report?.unreachedNodeIds?.includes(id)) return "down";
+        // A host that is about to join is no peer yet.
+        if (report?.unreachedNodeIds === undefined || to.status?.state === undefined) return "unknown";
+        return report.slowPeers?.some(({ nodeId }) => nodeId === id) ? "slow" : "up";
+      });
+    });
+    const title = joined([`Link ${number}`, network, optional && "optional"], " · ");
+    return { title, nodes: members.map(({ metadata }) => metadata.name), rows };
+  });
+}

@@ -1,0 +1,20 @@
+import type { View } from "../model.ts";
+import { activity } from "./activity.ts";
+import { failoverView } from "./failover.ts";
+import { guestView } from "./guest.ts";
+import { guestRows } from "./guest-rows.ts";
+import { hostView } from "./hosts.ts";
+import { overview } from "./overview.ts";
+import type { Scene } from "./scene.ts";
+
+/** @throws QuorateError GuestNotFound, ClusterNodeNotFound; ApiError */
+export async function viewAt(path: string, scene: Scene): Promise<View> {
+  const [section, name = ""] = path.split("/");
+  if (section === "") return overview(scene);
+  if (section === "guests")
+    return name === "" ? { kind: "guests", guests: await guestRows(scene) } : guestView(scene, name);
+  if (section === "hosts") return hostView(scene, name);
+  if (section === "activity") return activity(scene);
+  if (section === "failover") return failoverView(scene);
+  return { kind: "missing", title: "Not found", message: "The page has no view at this address." };
+}
