@@ -6,6 +6,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook_url: docs/troubleshooting.md#the-controllers-do-not-work
           summary: No replica of the controllers leads
           description: >-
             Hosts stay in their cluster and guests run on, but a lost host is not replaced. Look at
@@ -15,6 +16,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
+          runbook_url: docs/troubleshooting.md#the-controllers-do-not-work
           summary: No replica of the controllers answers
           description: Guests run on, but nobody moves them when a host is lost.
       - alert: QuorateAgentDown
@@ -22,6 +24,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#an-agent-is-silent
           summary: The agent of {{ $labels.node }} does not answer
           description: >-
             Its guests run on and nothing is moved while the host is a member of its cluster; commands for it wait.
@@ -31,6 +34,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#the-controllers-do-not-work
           summary: "{{ $labels.pod }} acts on an old view of the API"
           description: It has heard nothing of some kind of object for over 15 minutes, though it lists them anew every ten.
       - alert: QuorateReconcileHangs
@@ -38,12 +42,14 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#the-controllers-do-not-work
           summary: Something in {{ $labels.pod }} has worked on one object for over ten minutes
           description: The log of the pod names the object.
       - alert: QuorateNodeFenced
         expr: max by (namespace) (increase(quorate_ha_fences_total{outcome="Fenced"}[10m])) > 0
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-host-was-fenced
           summary: A node of {{ $labels.namespace }} was fenced
           description: >-
             Its guests were started elsewhere, from their last replica. Look at
@@ -53,6 +59,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-guest-is-not-recovered
           summary: Fence device {{ $labels.device }} of {{ $labels.node }} in {{ $labels.namespace }} cannot be used
           description: >-
             If the host is lost now, it is not switched off by it. The condition FencingWorks says why:
@@ -62,13 +69,23 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook_url: docs/troubleshooting.md#the-cluster-is-not-quorate
           summary: No agent of {{ $labels.namespace }} reports a quorate cluster
           description: Nothing is started, moved or recovered there. Look at kubectl describe cluster -n {{ $labels.namespace }}.
+      - alert: QuorateLinkDown
+        expr: max by (namespace, node, link) (quorate_link_peers{state="Down"}) > 0
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          runbook_url: docs/troubleshooting.md#flapping-membership-and-topology-warnings
+          summary: "{{ $labels.node }} of {{ $labels.namespace }} does not reach all hosts on link {{ $labels.link }}"
+          description: A host is off, or the link is broken. kubectl quorate nodes -n {{ $labels.namespace }} names the hosts.
       - alert: QuorateRecoveryWaits
         expr: sum by (namespace) (max by (namespace, state) (quorate_ha_guests{state=~"Fence|Recovery"})) > 0
         for: 2m
         labels: { severity: critical }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-guest-is-not-recovered
           summary: Guests of {{ $labels.namespace }} are down and wait for a fence or a node
           description: kubectl quorate why GUEST -n {{ $labels.namespace }} says what is missing.
       - alert: QuorateGuestError
@@ -76,6 +93,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-guest-does-not-start
           summary: HA gave up a guest of {{ $labels.namespace }}
           description: The condition Error of its HAResource says why, and the way out.
       - alert: QuorateGuestNotReady
@@ -83,6 +101,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-guest-runs-but-does-not-work
           summary: Guest {{ $labels.guest }} of {{ $labels.namespace }} runs, but does not work
           description: >-
             Its condition Ready says why: kubectl describe guest {{ $labels.guest }} -n {{ $labels.namespace }}.
@@ -91,6 +110,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-guest-is-not-recovered
           summary: No node that may take {{ $labels.guest }} of {{ $labels.namespace }} has a fresh copy of it
           description: >-
             If its host is lost now, the guest stays down. kubectl quorate why {{ $labels.guest }} -n {{ $labels.namespace }} says what each node lacks.
@@ -99,6 +119,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-migration-or-a-replication-run-fails
           summary: The copy of {{ $labels.replicationjob }} in {{ $labels.namespace }} is older than its schedule promises
           description: >-
             If the host of the guest is lost now, more data is lost than planned. Look at
@@ -108,6 +129,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-migration-or-a-replication-run-fails
           summary: Copies of guests of {{ $labels.namespace }} are too old
           description: >-
             If the host of such a guest dies, more is lost than ReplicationPolicy {{ $labels.policy }} allows. Its condition Fresh names the guests:
@@ -117,12 +139,14 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-migration-or-a-replication-run-fails
           summary: Three or more runs of {{ $labels.replicationjob }} in {{ $labels.namespace }} have failed in a row
           description: kubectl quorate replication log {{ $labels.replicationjob }} -n {{ $labels.namespace }} says why.
       - alert: QuorateStorageFailed
         expr: min by (namespace, node, storage) (quorate_storage_available) == 0
         labels: { severity: critical }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-storage-has-failed
           summary: Storage {{ $labels.storage }} on {{ $labels.node }} is missing, suspended or full
           description: >-
             Its guests under HA go on from their copies. The condition StoragesAvailable says more:
@@ -131,6 +155,7 @@ groups:
         expr: max by (namespace, failovertest) (quorate_failover_test_failed) > 0
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: The last drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has failed
           description: >-
             The guest may not come up from its copy or backup. kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }} says why.
@@ -139,6 +164,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: No drill of {{ $labels.failovertest }} in {{ $labels.namespace }} has passed within its maxAgeDays
           description: Look at kubectl describe failovertest {{ $labels.failovertest }} -n {{ $labels.namespace }}.
       - alert: QuorateBackupOverdue
@@ -146,6 +172,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: The backup of {{ $labels.guest }} in {{ $labels.namespace }} is six hours overdue
           description: kubectl quorate backup list {{ $labels.guest }} -n {{ $labels.namespace }} says why.
       - alert: QuorateBackupStoreFails
@@ -153,6 +180,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: BackupStore {{ $labels.store }} in {{ $labels.namespace }} cannot be opened, or is damaged
           description: kubectl describe backupstore {{ $labels.store }} -n {{ $labels.namespace }} says why.
       - alert: QuorateBackupVerificationOverdue
@@ -160,6 +188,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: The verification of BackupStore {{ $labels.store }} in {{ $labels.namespace }} is a day overdue
           description: kubectl describe backupstore {{ $labels.store }} -n {{ $labels.namespace }} says why.
       - alert: QuorateGuestsWithoutBackup
@@ -167,11 +196,13 @@ groups:
         for: 1h
         labels: { severity: info }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: Some guests of {{ $labels.namespace }} are in no BackupPolicy
           description: Compare kubectl get guests --show-labels -n {{ $labels.namespace }} with the selectors of its policies.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }
         annotations:
+          runbook_url: docs/troubleshooting.md#a-host-was-fenced
           summary: Data that a failover left on {{ $labels.node }} are discarded within a day
           description: If you still need them, look at kubectl quorate recovery-points -n {{ $labels.namespace }}.
