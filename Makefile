@@ -1,10 +1,11 @@
 # The front door. `make demo` shows a failover on this machine; `make test` passes the tests. Both set up what they need.
-.PHONY: help deps demo test test-unit test-api test-host test-lab test-long test-topics test-storages lint format generate bench search image dist model clean
+.PHONY: help deps demo picture test test-unit test-api test-host test-lab test-long test-topics test-storages lint format generate bench search image dist model clean
 
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
 help:
 	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and the failover of a Debian (HOSTS=2: a pair, with an outside vote; IMAGE_URL=: a published image)'
+	@echo 'make picture   docs/ui.png, from the lab that the demo has left up'
 	@echo 'make test      the tests, within 20 minutes (test-unit, test-api, model, test-host, test-lab: one tier)'
 	@echo 'make test-long TOPIC=name: the long tests of a topic, within 25 minutes (make test-topics lists them; without TOPIC: all)'
 	@echo 'make lint      types, format, lint, dead code, the rules of the house'
@@ -24,6 +25,9 @@ node_modules/.installed: package.json package-lock.json
 HOSTS ?= 3
 demo: deps
 	$(NODE) e2e/demo.ts --hosts $(HOSTS) --image-url '$(IMAGE_URL)'
+
+picture: deps
+	$(NODE) e2e/picture.ts
 
 test: deps
 	$(NODE) e2e/test/run.ts
@@ -45,6 +49,7 @@ test-storages: deps
 
 lint: deps
 	node_modules/.bin/tsc --noEmit -p .
+	node_modules/.bin/tsc --noEmit -p plugin/ui/page
 	node_modules/.bin/biome check .
 	$(NODE) node_modules/knip/bin/knip.js --no-progress
 	$(NODE) --test e2e/architecture.test.ts

@@ -18,6 +18,7 @@ import { replication } from "./replication/index.ts";
 import { simulateFaults } from "./simulate-faults.ts";
 import { simulateLarge } from "./simulate-large.ts";
 import { startLatency } from "./start-latency.ts";
+import { ui } from "./ui.ts";
 
 const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
 
@@ -60,6 +61,9 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --full N         MiB of data in the smaller disk on btrfs; the larger has ten times as much, and those on zfs-fuse a tenth [1024]
       --delta N        MiB that are changed [10]
       --runs N         medians of so many changes [3]
+  ui               first paint and update of kubectl quorate ui in Chromium, beside kubectl get, on a real kube-apiserver
+      --guests N       how many [1000 here]
+      --runs N         medians of so many [5 here]
   replication-btrfs   Insecure and Secure runs beside a raw pipe, an ssh pipe and btrbk, between two files in TMPDIR (root; minutes)
       --runs N         medians of so many rounds [5 here]
       --full N         MiB of the volume [1024]
@@ -83,7 +87,7 @@ const { values, positionals } = parseArgs({
     seed: { type: "string", default: "20260101" },
     resources: { type: "string", default: "20" },
     seconds: { type: "string" },
-    guests: { type: "string", default: "300" },
+    guests: { type: "string" },
     clusters: { type: "string", default: "20" },
     nodes: { type: "string", default: "16" },
     services: { type: "string", default: "100" },
@@ -152,12 +156,17 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
   "at-rest": () => {
     const why = whyNoControlPlane();
     if (why !== undefined) return console.log(`\nat-rest: not run: ${why}`);
-    return atRest({ nodes: count("nodes"), guests: count("guests"), seconds: count("seconds", 60) });
+    return atRest({ nodes: count("nodes"), guests: count("guests", 300), seconds: count("seconds", 60) });
   },
   "many-guests": () => {
     const why = whyNoControlPlane();
     if (why !== undefined) return console.log(`\nmany-guests: not run: ${why}`);
-    return manyGuests({ nodes: count("nodes"), guests: count("guests") });
+    return manyGuests({ nodes: count("nodes"), guests: count("guests", 300) });
+  },
+  ui: () => {
+    const why = whyNoControlPlane();
+    if (why !== undefined) return console.log(`\nui: not run: ${why}`);
+    return ui({ nodes: count("nodes"), guests: count("guests", 1000), runs: count("runs", 5) });
   },
   "many-clusters": () => {
     const why = whyNoControlPlane();

@@ -18,6 +18,10 @@ const parts: Record<string, Part> = {
     summary: "joins users and agents for consoles and uploads (Deployment)",
     run: async (a) => (await import("../relay/main.ts")).main(a),
   },
+  check: {
+    summary: "what this host lacks for Quorate",
+    run: async (a) => (await import("../agent/check/main.ts")).main(a),
+  },
   "host-shutdown": {
     summary: "what this host's shutdown waits for (systemd unit)",
     run: async () => (await import("../agent/shutdown/main.ts")).main(),

@@ -178,6 +178,7 @@ async function demo(): Promise<void> {
   say(`The lab is up. Look at it and break it:
   export KUBECONFIG=${lab.kubeconfig} PATH=${lab.path.join(":")}:$PATH
   kubectl quorate status -n lab
+  kubectl quorate ui -n lab
   kubectl quorate logs web1 -n lab
   quorate lab --name ${name} exec client curl ${NOTES}
   quorate lab --name ${name} exec client ssh -i ${key} demo@${ADDRESS}

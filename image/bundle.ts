@@ -1,6 +1,7 @@
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { pageFiles } from "../plugin/ui/files.ts";
 
 const repository = join(import.meta.dirname, "..");
 
@@ -34,7 +35,7 @@ export async function bundleProgram(
     banner: {
       js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
     },
-    plugins: [checkoutParts, kubeconfigAlone],
+    plugins: [checkoutParts, kubeconfigAlone, webPage],
     logLevel: "silent",
   });
   copyKoffi(join(folder, "node_modules"));
@@ -77,6 +78,16 @@ const kubeconfigAlone: Plugin = {
   },
 };
 
+/** The files of `kubectl quorate ui` are read from the sources and from node_modules, which a bundle does not have. */
+const webPage: Plugin = {
+  name: "web-page",
+  setup({ onLoad }) {
+    onLoad({ filter: /\/plugin\/ui\/files\.ts$/ }, () => ({
+      contents: `export const pageFiles = () => (${JSON.stringify(pageFiles())});`,
+    }));
+  },
+};
+
 /** koffi finds its library relative to itself, so it stays outside of the bundle; only what it loads at run time is copied. */
 function copyKoffi(modules: string): void {
   const koffi = join(repository, "node_modules", "koffi");
@@ -115,7 +126,7 @@ export function writeWrapper(folder: string): void {
     `${JSON.stringify({ name: "quorate", version: programVersion(), type: "module" })}\n`,
   );
   writeFileSync(join(folder, "bin", "quorate"), WRAPPER, { mode: 0o755 });
-  for (const script of ["bin/kubectl-quorate", "bin/quorate-qnetd"])
+  for (const script of ["bin/kubectl-quorate", "bin/kubectl_complete-quorate", "bin/quorate-qnetd"])
     cpSync(join(repository, script), join(folder, script));
   cpSync(join(repository, "LICENSE"), join(folder, "LICENSE"));
 }

@@ -15,7 +15,7 @@ export async function writeDeb(program: string, out: string): Promise<string> {
     cpSync(join(program, "quorate-agent.service"), join(root, "lib/systemd/system/quorate-agent.service"));
     cpSync(join(program, "LICENSE"), join(root, "usr/share/doc/quorate-agent/copyright"));
     for (const folder of ["usr/bin", "etc/quorate", "DEBIAN"]) mkdirSync(join(root, folder), { recursive: true });
-    for (const command of ["quorate", "kubectl-quorate"])
+    for (const command of ["quorate", "kubectl-quorate", "kubectl_complete-quorate"])
       symlinkSync(`../lib/quorate/bin/${command}`, join(root, "usr/bin", command));
     for (const script of ["postinst", "prerm"]) {
       cpSync(join(import.meta.dirname, "debian", script), join(root, "DEBIAN", script));

@@ -3,6 +3,7 @@ import { CLUSTER_NODES, type DisarmMode } from "../crds/index.ts";
 import { adopt, adoptGuest, adoptHost } from "./adopt.ts";
 import { addBackups } from "./backups/index.ts";
 import { clock, oneOf, print, tellProblem, withConnection } from "./command-line.ts";
+import { completions } from "./completion.ts";
 import { confirmOff } from "./confirm-off.ts";
 import { addConnectionFlags, type Connection, objectName, timeoutOption } from "./connection.ts";
 import { consent } from "./consent.ts";
@@ -36,6 +37,7 @@ export async function main(args: string[]): Promise<void> {
     process.exit(EXIT.ok);
   });
   try {
+    if (args[0] === "__complete") return print(`${(await completions(program(), args.slice(1))).join("\n")}\n`);
     await program().parseAsync(args, { from: "user" });
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -48,7 +50,7 @@ export async function main(args: string[]): Promise<void> {
   }
 }
 
-function program(): Command {
+export function program(): Command {
   const top = new Command("kubectl quorate")
     .description("Looks at and works with Quorate clusters. A namespace is a cluster.")
     .exitOverride()

@@ -11,6 +11,7 @@ import { FORMER_NAMES } from "../../crds/former-names.ts";
 import { withFormerNames } from "../../crds/former-names-definitions.ts";
 import { renderChecks, renderTranslation } from "../../crds/former-names-policies.ts";
 import { crdManifests } from "../../crds/manifests.ts";
+import { dashboard } from "./dashboard.ts";
 
 const chart = import.meta.dirname;
 const source = join(chart, "../../crds");
@@ -18,6 +19,7 @@ const source = join(chart, "../../crds");
 /** Where files are copied from, by where they go in the chart. */
 const COPIED = { "files/crds": source, "files/admission": join(source, "admission") };
 
+const DASHBOARD = "files/dashboard.json";
 const HEADER = "# Made from crds/ by charts/quorate/generate.ts; edit it there.\n";
 
 /** The generated files of the chart with their content, by path from the chart. */
@@ -35,12 +37,13 @@ export function generatedFiles(): Map<string, string> {
   }
   files.set("files/admission/former-names.yaml", HEADER + renderChecks(manifests));
   files.set("files/translation/former-names.yaml", HEADER + renderTranslation(manifests));
+  files.set(DASHBOARD, `${JSON.stringify(dashboard(), undefined, 2)}\n`);
   return files;
 }
 
 /** The same files as they are in the chart now. */
 export function presentFiles(): Map<string, string> {
-  const paths = globSync("files/*/*.yaml", { cwd: chart });
+  const paths = globSync(["files/*/*.yaml", DASHBOARD], { cwd: chart });
   return new Map(paths.sort().map((path) => [path, readFileSync(join(chart, path), "utf8")]));
 }
 

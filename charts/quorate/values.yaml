@@ -124,3 +124,10 @@ serviceMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  # Where your team reads docs/troubleshooting.md. Each alert links to its section there.
+  runbookURL: docs/troubleshooting.md
+# A ConfigMap for the sidecar of Grafana's chart.
+grafanaDashboard:
+  enabled: false
+  namespace: ""
+  labels: { grafana_dashboard: "1" }

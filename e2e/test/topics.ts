@@ -184,6 +184,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "no-agent": { about: "a host that returns from a reboot without its agent", only: labs("no-agent") },
   "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
   endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
+  ui: { about: "the web page, the dashboard and `check`, through a failover", only: labs("ui") },
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages") },
 };
 

@@ -8,5 +8,5 @@ metadata:
     {{- include "quorate.labels" (dict "root" .) | nindent 4 }}
     {{- with .Values.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | trim | nindent 2 }}
+  {{- .Files.Get "files/alerts.yaml" | replace "runbook_url: docs/troubleshooting.md" (print "runbook_url: " (.Values.prometheusRule.runbookURL | default "docs/troubleshooting.md")) | trim | nindent 2 }}
 {{- end }}
