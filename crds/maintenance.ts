@@ -29,22 +29,36 @@ export function votesOf({ spec, status }: ClusterNode): number {
   return status?.votes ?? spec.votes;
 }
 
-/** Why the other hosts would have no quorum without this one. A host that is about to reboot counts as gone. Undefined: they keep it. */
+/** By then the host has gone down, or its agent has refused. */
+const REBOOT_PENDING_MS = 600_000;
+
+/**
+ * Why the other hosts would have no quorum without this one. Hosts that may go down at any moment count as gone. Undefined: they keep it.
+ * @param drained hosts that are drained, although their objects may not show it yet
+ */
 export function whyQuorumNeeds(
   node: ClusterNode,
-  nodes: readonly ClusterNode[],
-  { quorate, totalVotes = 0, neededVotes = 1 }: QuorumStatus = {},
+  { nodes, quorum = {}, wallMs }: { nodes: readonly ClusterNode[]; quorum: QuorumStatus | undefined; wallMs: number },
+  drained: ReadonlySet<string> = new Set(),
 ): string | undefined {
   const { name } = node.metadata;
+  const { quorate, totalVotes = 0, neededVotes = 1 } = quorum;
   if (quorate !== true) return "the cluster has no quorum";
-  const others = nodes.filter(({ metadata }) => metadata.name !== name);
-  const isMember = (other: ClusterNode) => findCondition(other, "Member")?.status === "True";
-  const rebooting = others.filter((other) => isMember(other) && rebootRequestedAt(other) !== undefined);
-  const left = [node, ...rebooting].reduce((votes, gone) => votes - votesOf(gone), totalVotes);
+  let left = totalVotes - votesOf(node);
+  const causes: string[] = [];
+  for (const other of nodes.filter(({ metadata }) => metadata.name !== name)) {
+    const host = other.metadata.name;
+    const isDrained = drained.has(host) || findCondition(other, DRAINED)?.status === "True";
+    if (findCondition(other, "Member")?.status !== "True") causes.push(`${host} is no member`);
+    else if (isDrained || wallMs - (rebootRequestedAt(other) ?? -Infinity) < REBOOT_PENDING_MS) {
+      left -= votesOf(other);
+      causes.push(
+        isDrained ? `${host} is drained, and may go down until it is uncordoned` : `${host} is asked to reboot`,
+      );
+    }
+  }
   if (left >= neededVotes) return undefined;
-  const causes = [
-    ...others.filter((other) => !isMember(other)).map(({ metadata }) => `; ${metadata.name} is no member`),
-    ...rebooting.map(({ metadata }) => `; ${metadata.name} is asked to reboot (annotation ${REBOOT_ANNOTATION})`),
-  ];
-  return `without ${name} the cluster has ${left} of the ${neededVotes} votes that quorum needs${causes.join("")}`;
+  return [`without ${name} the cluster has ${left} of the ${neededVotes} votes that quorum needs`, ...causes].join(
+    "; ",
+  );
 }

@@ -49,5 +49,6 @@ test("a host does not reboot with guests, outside of maintenance, or at the cost
   assert.match(await outcome({ here: ["web1"] }), /^[^\n]*guests run on it: web1$/);
   assert.match(await outcome({ self: clusterNode("n1", `boot-n1/${NOW}`, "Active") }), /^[^\n]*not in maintenance$/);
   assert.match(await outcome({ votes: 2 }), /^[^\n]*has 1 of the 2 votes that quorum needs$/);
-  assert.match(await outcome({ other: clusterNode("n2", `boot-n2/${NOW}`) }), /^[^\n]*n2 is asked to reboot [^\n]*$/);
+  assert.match(await outcome({ other: clusterNode("n2", `boot-n2/${NOW}`) }), /^[^\n]*n2 is asked to reboot$/);
+  assert.equal(await outcome({ other: clusterNode("n2", "boot-n2/2026-01-01T11:00:00Z") }), "systemctl reboot");
 });

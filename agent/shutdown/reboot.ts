@@ -53,6 +53,6 @@ export class Reboots {
     if (guests.here().length > 0) return `guests run on it: ${guests.here().join(", ")}`;
     const votes = corosync.quorum?.state === "Running" ? corosync.quorum.votes : { total: 0, needed: 1 };
     const quorum = { quorate: corosync.quorate(), totalVotes: votes.total, neededVotes: votes.needed };
-    return whyQuorumNeeds(self, caches.nodes(), quorum);
+    return whyQuorumNeeds(self, { nodes: caches.nodes(), quorum, wallMs: clock.wallMs() });
   }
 }

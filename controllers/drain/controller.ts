@@ -1,10 +1,10 @@
 import { CLUSTER_NAMESPACE_LABEL, CLUSTER_UID, COROSYNC_CONFIG, theCluster } from "../../crds/index.ts";
 import { ConflictError, NODES, PODS, parseKey, WatchCache, WorkQueue } from "../../kube/index.ts";
 import type { QuorateError } from "../../lib/errors.ts";
-import type { ClusterObjects } from "../ha/index.ts";
 import { type ClusterCaches, type ControllerParts, carryOut, type RunningController } from "../runtime/index.ts";
 import { type DrainSettings, looksDrained, planDrain } from "./plan.ts";
 import { POD_LABELS, POD_PREFIX } from "./pod.ts";
+import type { Surroundings } from "./remaining.ts";
 
 export type DrainParts = ControllerParts & DrainSettings & { readonly caches: ClusterCaches };
 
@@ -25,6 +25,7 @@ export function runDrain(parts: DrainParts): RunningController {
   const listed = Promise.all([kubeNodes.start(), pods.start()]);
   listed.catch(() => {});
   const nodesOf = (host: string) => caches.nodes.list().filter(({ metadata }) => metadata.name === host);
+  const drained = new Set<string>();
 
   const reconcile = async (host: string, signal: AbortSignal) => {
     await listed;
@@ -34,7 +35,10 @@ export function runDrain(parts: DrainParts): RunningController {
     if (kubeNode?.spec?.unschedulable !== true && looksDrained(known))
       kubeNode = await client.get(NODES, { name: host }, { signal });
     const objectsOf = (namespace: string) => objectsIn(caches, namespace);
-    const { work, lookAgainMs } = planDrain({ ...known, kubeNode, objectsOf, wallMs: clock.wallMs() }, parts);
+    const sight = { ...known, kubeNode, objectsOf, drained, wallMs: clock.wallMs() };
+    const { work, isDrained, lookAgainMs } = planDrain(sight, parts);
+    if (isDrained) drained.add(host);
+    else drained.delete(host);
     await carryOut(work, { ...parts, log }, signal);
     return lookAgainMs === undefined ? undefined : { requeueAfterMs: lookAgainMs };
   };
@@ -59,12 +63,11 @@ export function runDrain(parts: DrainParts): RunningController {
   };
 }
 
-function objectsIn(caches: ClusterCaches, namespace: string): ClusterObjects | undefined {
+function objectsIn(caches: ClusterCaches, namespace: string): Surroundings {
   const clusters = caches.clusters.list(namespace);
   const followed = caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`)?.data?.[CLUSTER_UID];
   // Guests run on under a Cluster that was applied again and is not adopted yet.
   const cluster = theCluster(clusters, followed) ?? theCluster(clusters, undefined);
-  if (cluster === undefined) return undefined;
   return {
     cluster,
     nodes: caches.nodes.list(namespace),

@@ -155,6 +155,8 @@ describe("kubectl drain", { skip: whyNoControlPlane() ?? whyNotAvailable(["helm"
       { ...own, metadata: { ...own.metadata, name: "other" } },
       withSpec({ serviceAccountName: "quorate-agent" }),
       withSpec({ hostPID: true }),
+      withSpec({ securityContext: { runAsUser: 0 } }),
+      withContainer({ securityContext: { allowPrivilegeEscalation: false, capabilities: { add: ["NET_ADMIN"] } } }),
       withSpec({ volumes: [{ name: "keys", secret: { secretName: "quorate-authorities" } }] }),
       withContainer({ image: "registry.example/quorate-other:1" }),
       withContainer({ args: ["agent"] }),

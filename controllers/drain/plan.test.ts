@@ -21,6 +21,7 @@ function drain(change: (view: any) => void = () => {}): string {
     pod: { metadata: { name: "quorate-drain-n1", deletionTimestamp: "now", finalizers: ["quorate.dev/drain"] } },
     nodes: [n1],
     objectsOf: () => view,
+    drained: new Set(view.drained),
     wallMs: 0,
   };
   const writes = flat(planDrain(sight as never, { releaseNamespace: "quorate-system", drainImage: "image" }).work);
@@ -65,6 +66,27 @@ test("an empty host waits for its maintenance, for a last process, and for a hos
   assert.match(
     empty((view) => Object.assign(view.leases[0].metadata, { annotations })),
     /^held, .* still has a process/,
+  );
+  const stray = { annotations: { "quorate.dev/guests": '{"old":"2026-01-01T00:00:00Z"}' } };
+  const withStray = (view: any) => Object.assign(view.leases[0].metadata, stray) && view;
+  assert.match(empty(withStray), /^held, GuestsCannotLeave: .* old runs without a Guest/);
+  assert.match(
+    empty((view) => delete withStray(view).cluster),
+    /^held, .* old runs without a Cluster/,
+  );
+  const isDrained = condition("Drained", "True", "Drained");
+  assert.match(
+    empty((view) => view.nodes[1].status.conditions.push(isDrained)),
+    /^held, QuorumAtRisk: .* n2 is drained/,
+  );
+  assert.match(
+    empty((view) => Object.assign(view, { drained: ["n2"] })),
+    /^held, QuorumAtRisk: .* n2 is drained/,
+  );
+  assert.match(
+    empty((view) => Object.assign(view, { drained: ["n1", "n2"] })),
+    /^released/,
+    "it has ended before",
   );
   assert.match(empty(votes({ totalVotes: 2 })), /^held, QuorumAtRisk/);
   assert.match(empty(votes({ expectedVotes: 2, totalVotes: 2 })), /^released/, "it would wait for ever");

@@ -22,10 +22,9 @@ import {
   rfc3339,
 } from "../../kube/index.ts";
 import { conditionsOf, type Finding, ownStatusDiffers } from "../conditions.ts";
-import type { ClusterObjects } from "../ha/index.ts";
 import { apart, inOrder, NOTHING, tell, type Work } from "../runtime/index.ts";
 import { FINALIZER, podFor } from "./pod.ts";
-import { remainingOn, remainingText } from "./remaining.ts";
+import { remainingOn, remainingText, type Surroundings } from "./remaining.ts";
 
 export interface HostSight {
   /** Undefined: there is none, or it has no label that gives it to a cluster. */
@@ -33,8 +32,9 @@ export interface HostSight {
   /** The ClusterNodes of the host's name, in all namespaces. */
   readonly nodes: readonly ClusterNode[];
   readonly pod: Pod | undefined;
-  /** Undefined: the namespace has no Cluster. */
-  readonly objectsOf: (namespace: string) => ClusterObjects | undefined;
+  readonly objectsOf: (namespace: string) => Surroundings;
+  /** The hosts whose last plan ended their drain. Caches show that later, and two drains at once must not both count on the other host. */
+  readonly drained: ReadonlySet<string>;
   readonly wallMs: number;
 }
 
@@ -46,6 +46,7 @@ export interface DrainSettings {
 
 export interface DrainPlan {
   readonly work: Work;
+  readonly isDrained?: boolean;
   readonly lookAgainMs?: number;
 }
 
@@ -68,7 +69,7 @@ export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: Dr
 
   const isCordoned = kubeNode.spec?.unschedulable === true;
   const isDraining = isCordoned && looksDrained({ pod, nodes: [node] });
-  const drained = isDraining ? drainedOf(node, sight.objectsOf(namespace ?? ""), wallMs) : undefined;
+  const drained = isDraining ? drainedOf(node, sight) : undefined;
   const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
   const holds = drained?.status === "False";
   const keepPod = (): Work => {
@@ -86,7 +87,7 @@ export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: Dr
     ...clearOthers(node),
     inOrder(show(node, findings, wallMs), ...news(node, pod, drained), keepPod()),
   );
-  return isDraining ? { work, lookAgainMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS } : { work };
+  return isDraining ? { work, isDrained: !holds, lookAgainMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS } : { work };
 }
 
 function cordoned({ metadata: { name } }: ClusterNode): Finding {
@@ -94,25 +95,25 @@ function cordoned({ metadata: { name } }: ClusterNode): Finding {
   return { type: CORDONED, status: "True", reason: "NodeCordoned", message };
 }
 
-function drainedOf(node: ClusterNode, objects: ClusterObjects | undefined, wallMs: number): Finding {
+function drainedOf(node: ClusterNode, sight: HostSight): Finding {
   const { name } = node.metadata;
-  const wait = objects && waitOf(node, objects, wallMs);
+  const wait = waitOf(node, sight);
   if (wait !== undefined) return { type: DRAINED, status: "False", ...wait };
   const message = `no guest runs here; the maintenance lasts until kubectl uncordon ${name}`;
   return { type: DRAINED, status: "True", reason: "Drained", message };
 }
 
-function waitOf(
-  node: ClusterNode,
-  objects: ClusterObjects,
-  wallMs: number,
-): Pick<Finding, "reason" | "message"> | undefined {
-  const { name } = node.metadata;
-  const remaining = remainingOn(name, objects, wallMs);
+function waitOf(node: ClusterNode, sight: HostSight): Pick<Finding, "reason" | "message"> | undefined {
+  const { name, namespace = "" } = node.metadata;
+  const objects = sight.objectsOf(namespace);
+  const remaining = remainingOn(name, objects, sight.wallMs);
   const message = `the drain waits: ${remainingText(remaining)}`;
   if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
   if (remaining.length > 0) return { reason: "GuestsLeaving", message };
-  const risk = quorumRisk(node, objects);
+  // A drain that has ended cannot be taken back, so the host goes on counting as gone.
+  if (objects.cluster === undefined || sight.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
+    return undefined;
+  const risk = quorumRisk(node, objects, sight);
   if (risk !== undefined) return { reason: "QuorumAtRisk", message: `the drain waits: ${risk}` };
   if (node.status?.state === "Online" && findCondition(node, "AgentReady")?.status === "True")
     return {
@@ -123,12 +124,18 @@ function waitOf(
 }
 
 /** A reboot usually follows a drain. A cluster that needs this host even when all are up would wait for ever, so it does not wait. */
-function quorumRisk(node: ClusterNode, { cluster, nodes }: ClusterObjects): string | undefined {
-  const { quorum } = cluster.status ?? {};
+function quorumRisk(
+  node: ClusterNode,
+  { cluster, nodes }: Surroundings,
+  { drained, wallMs }: HostSight,
+): string | undefined {
+  const { quorum } = cluster?.status ?? {};
   const { quorate, expectedVotes = 0, neededVotes = 1 } = quorum ?? {};
   const isMember = findCondition(node, "Member")?.status === "True";
   const canSpare = expectedVotes - votesOf(node) >= neededVotes;
-  return quorate === true && isMember && canSpare ? whyQuorumNeeds(node, nodes, quorum) : undefined;
+  return quorate === true && isMember && canSpare
+    ? whyQuorumNeeds(node, { nodes, quorum, wallMs }, drained)
+    : undefined;
 }
 
 function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): Work {

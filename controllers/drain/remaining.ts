@@ -1,6 +1,7 @@
 /** Which guests keep a host from going down, and why. Pure. */
 import {
   type AnyResource,
+  type Cluster,
   findCondition,
   GUESTS_ANNOTATION,
   type Guest,
@@ -11,6 +12,9 @@ import {
   withoutHa,
 } from "../../crds/index.ts";
 import { type ClusterObjects, onRecord, place, type World, worldOf } from "../ha/index.ts";
+
+/** Guests outlive their Cluster object. */
+export type Surroundings = Omit<ClusterObjects, "cluster"> & { readonly cluster: Cluster | undefined };
 
 export interface Remaining {
   readonly guest: string;
@@ -25,19 +29,26 @@ const AT_REST = new Set<HAState | undefined>([undefined, "Queued", "Stopped", "E
 const NAMED_GUESTS = 8;
 
 /** The guests that run on the host, are about to, or move from or to it. Stopped guests stay, with their disks. */
-export function remainingOn(host: string, objects: ClusterObjects, wallMs: number): Remaining[] {
+export function remainingOn(host: string, { cluster, ...others }: Surroundings, wallMs: number): Remaining[] {
+  const processes = processesOn(host, others);
+  const isKnown = (name: string) =>
+    cluster !== undefined && others.guests.some(({ metadata }) => metadata.name === name);
+  const why = `runs without a ${cluster === undefined ? "Cluster" : "Guest"} object (apply that again, or stop the guest on the host)`;
+  const strays = [...processes.keys()].filter((name) => !isKnown(name)).map((guest) => ({ guest, why, isStuck: true }));
+  if (cluster === undefined) return strays;
+  const objects = { cluster, ...others };
   const resources = new Map(resourcesOf(objects).map((resource) => [resource.metadata.name, resource]));
-  const processes = processesOn(host, objects);
   const { state, view } = onRecord(objects, wallMs);
   const all = worldOf(state, view);
   // Also before the maintenance has begun, the question is where the guests would go.
   const world = { ...all, placeable: all.placeable.filter((node) => node !== host) };
-  return objects.guests.flatMap((guest) => {
+  const known = objects.guests.flatMap((guest) => {
     const { name } = guest.metadata;
     const resource = resources.get(name);
     if (!processes.has(name) && !isOn(host, guest, resource)) return [];
     return [{ guest: name, ...causeOf(host, guest, resource, objects, world) }];
   });
+  return [...strays, ...known];
 }
 
 /** One line, with the guests that need a person first. */
@@ -48,7 +59,10 @@ export function remainingText(remaining: readonly Remaining[]): string {
 }
 
 /** The Lease of a silent agent says nothing about the present. */
-function processesOn(host: string, { nodes, leases }: ClusterObjects): ReadonlyMap<string, string> {
+function processesOn(
+  host: string,
+  { nodes, leases }: Pick<ClusterObjects, "nodes" | "leases">,
+): ReadonlyMap<string, string> {
   const node = nodes.find(({ metadata }) => metadata.name === host);
   const lease = leases.find(({ metadata }) => metadata.name === nodeLeaseName(host));
   const isHeard = findCondition(node, "AgentReady")?.status === "True";

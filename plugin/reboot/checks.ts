@@ -4,6 +4,7 @@ import {
   type ClusterNode,
   findCondition,
   type HAState,
+  hadDisks,
   type ReplicationJob,
   resourcesOf,
   wantsMaintenance,
@@ -31,7 +32,8 @@ function whyFalse(node: ClusterNode, ...types: readonly string[]): string | unde
 }
 
 export function quorumRisk(view: ClusterView, name: string): string | undefined {
-  return whyQuorumNeeds(nodeIn(view, name), view.nodes, view.cluster.status?.quorum);
+  const { nodes, cluster, nowMs: wallMs } = view;
+  return whyQuorumNeeds(nodeIn(view, name), { nodes, quorum: cluster.status?.quorum, wallMs });
 }
 
 /** What waiting would not change. */
@@ -59,13 +61,15 @@ export function untilBack(view: ClusterView, name: string, before: ClusterView):
   return whyFalse(node, "AgentReady", "Member", ...good) ?? lacksVotes;
 }
 
-/** The jobs that keep a copy on the host. */
-export function jobsTo({ jobs }: ClusterView, name: string): ReplicationJob[] {
+/** The jobs that keep a copy on the host. A guest that never ran has nothing to copy. */
+export function jobsTo({ jobs, guests }: ClusterView, name: string): ReplicationJob[] {
+  const withDisks = new Set(guests.filter((guest) => hadDisks(guest)).map(({ metadata }) => metadata.name));
   return jobs.filter(
     ({ metadata, spec, status }) =>
       status?.targetNodeName === name &&
       status.sourceNodeName !== name &&
       !spec.suspend &&
+      withDisks.has(spec.guestName) &&
       metadata.deletionTimestamp === undefined,
   );
 }

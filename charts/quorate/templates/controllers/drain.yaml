@@ -41,17 +41,20 @@ spec:
         'the controllers of Quorate may write the pods "quorate-drain-<node>", not "' + variables.name + '"'
     - expression: >-
         request.operation != 'UPDATE' || (object.spec == oldObject.spec && object.metadata.?labels == oldObject.metadata.?labels &&
-        object.metadata.?annotations == oldObject.metadata.?annotations)
+        object.metadata.?annotations == oldObject.metadata.?annotations && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences)
       reason: Forbidden
       message: the controllers of Quorate may change only the finalizers of a pod
     - expression: >-
         request.operation != 'CREATE' || (object.spec.serviceAccountName == 'quorate-drain' && object.spec.restartPolicy == 'Never' &&
         object.metadata.?labels[?'app.kubernetes.io/component'].orValue('') == 'drain' &&
+        object.spec.?securityContext.?runAsNonRoot.orValue(false) && object.spec.?securityContext.?seccompProfile.?type.orValue('') == 'RuntimeDefault' &&
         !has(object.spec.volumes) && !has(object.spec.initContainers) && !has(object.spec.resourceClaims) &&
         !object.spec.?hostNetwork.orValue(false) && !object.spec.?hostPID.orValue(false) && !object.spec.?hostIPC.orValue(false) &&
         object.spec.containers.size() == 1 && object.spec.containers.all(c,
         (c.image.startsWith(variables.repository + ':') || c.image.startsWith(variables.repository + '@')) &&
-        c.?args.orValue([]) == ['--help'] && !c.?securityContext.?privileged.orValue(false) &&
+        c.?args.orValue([]) == ['--help'] && !c.?securityContext.?allowPrivilegeEscalation.orValue(true) &&
+        c.?securityContext.?runAsNonRoot.orValue(true) && !c.?securityContext.?capabilities.?add.hasValue() &&
+        !c.?securityContext.?seccompProfile.hasValue() && !c.?securityContext.?privileged.orValue(false) &&
         !has(c.command) && !has(c.env) && !has(c.envFrom) && !has(c.ports) && !has(c.lifecycle) &&
         !has(c.startupProbe) && !has(c.livenessProbe) && !has(c.readinessProbe)))
       reason: Forbidden
