@@ -6,6 +6,7 @@
 import { named } from "../../../lib/named.ts";
 import type { AnyChange } from "./change.ts";
 import { haEvent } from "./events.ts";
+import { whyNotLive } from "./live-move.ts";
 import { keepApart, onlineClasses, spreadOut } from "./placement.ts";
 import { takeMove } from "./requests.ts";
 import { topsis } from "./topsis.ts";
@@ -116,7 +117,6 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
     const sourceNode = nodes[from];
     const before = loads[from];
     if (source === undefined || unit === undefined || !sourceNode || !before) continue;
-    const isLive = unit.every((member) => named(world.view.guests, member)?.canMoveLive === true);
     const left = unitSize(unit, source, world);
     loads[from] = relative(
       { cpu: sourceNode.cpu - left.cpu, memory: sourceNode.memory - left.memory },
@@ -136,7 +136,7 @@ function allowedMoves(method: AutoRebalance["method"], world: World): Move[] {
         guest: id,
         source,
         target,
-        isLive,
+        isLive: unit.every((member) => movesLive(member, target, world)),
         imbalance: imbalance(loads),
         criteria: method === "topsis" ? criteria(loads) : [],
       });
@@ -172,6 +172,11 @@ function targetsOf(unit: readonly string[], source: string, world: World): reado
     targets = spread.filter((node) => node !== source);
   }
   return targets;
+}
+
+function movesLive(id: string, target: string, world: World): boolean {
+  const [record, view] = [world.guests.get(id), named(world.view.guests, id)];
+  return record !== undefined && view !== undefined && whyNotLive({ id, record, view }, target, world) === undefined;
 }
 
 function unitSize(unit: readonly string[], node: string, world: World): Load {
