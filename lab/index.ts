@@ -3,6 +3,7 @@ export { bootstrapDebian } from "./debian-root.ts";
 export type { LabHost } from "./host.ts";
 export { buildKernel, modulesInOrder } from "./kernel.ts";
 export { findLab, Lab } from "./lab.ts";
+export { showOwnLoads } from "./own-load.ts";
 export { ensureHostPackages } from "./packages.ts";
 export { whyNoLab } from "./requirements.ts";
 export { type RunOptions, type RunResult, run } from "./run.ts";

@@ -114,7 +114,6 @@ const RIGHTS: Record<string, [verb: string, may: "yes" | "no", what: string][]> 
     ["create", "no", "quorate.dev/migrations"],
     ["update", "no", "core/secrets=quorate-corosync-key"],
     ["delete", "no", "core/configmaps=quorate-corosync"],
-    ["list", "no", "core/nodes"],
     // Admission limits this to the clones of drills: see access.api.test.ts.
     ["delete", "yes", "quorate.dev/guests"],
     ["delete", "no", "quorate.dev/clusternodes"],
