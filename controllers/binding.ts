@@ -23,6 +23,7 @@ const REASONS = [
   "NoNodeFits",
   "VmidTaken",
   "NoVmidLeft",
+  "TemplateNotApplied",
 ] as const;
 export type NotPlaced = (typeof REASONS)[number];
 

@@ -7,7 +7,7 @@ import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
 import { runDrain } from "./drain/index.ts";
 import { drillsController, showDrills } from "./drills/index.ts";
-import { guestsController } from "./guests/index.ts";
+import { guestsController, templatesController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
@@ -115,7 +115,9 @@ export class Controllers {
     const hideCopies = showCopies({ clock, jobs: () => this.#caches.jobs.list() });
     const running = await Promise.all([
       ...(only.includes("membership") ? [runController(membershipController(parts), parts)] : []),
-      ...(only.includes("guests") ? [runController(guestsController(client), parts)] : []),
+      ...(only.includes("guests")
+        ? [runController(guestsController(client), parts), runController(templatesController(), parts)]
+        : []),
       ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
       ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),

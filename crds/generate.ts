@@ -11,6 +11,7 @@ import { withTable } from "./generated-tables.ts";
 import { crdManifests } from "./manifests.ts";
 import { notYetTable, renderNotYetPolicies } from "./not-yet-policies.ts";
 import { renderReference } from "./reference.ts";
+import { templateSchemaFiles } from "./template-schemas.ts";
 import { renderTypes } from "./typescript.ts";
 import { writersPage } from "./writers-table.ts";
 
@@ -19,7 +20,7 @@ const root = join(import.meta.dirname, "..");
 /** Every generated file with its content, by path from the root of the project. */
 export async function generatedFiles(): Promise<Map<string, string>> {
   const manifests = crdManifests();
-  const files = new Map([["crds/types.ts", await renderTypes(manifests)]]);
+  const files = new Map([...templateSchemaFiles(), ["crds/types.ts", await renderTypes(manifests)]]);
   for (const [name, text] of renderReference(manifests)) files.set(`docs/reference/${name}`, text);
   files.set("crds/admission/not-yet.yaml", renderNotYetPolicies());
   files.set("docs/reference/writers.md", writersPage());
@@ -29,6 +30,8 @@ export async function generatedFiles(): Promise<Map<string, string>> {
 }
 
 if (import.meta.main) {
+  // All else is made of these too.
+  for (const [path, text] of templateSchemaFiles()) writeFileSync(join(root, path), text);
   for (const [path, text] of await generatedFiles()) {
     const target = join(root, path);
     mkdirSync(dirname(target), { recursive: true });

@@ -15,6 +15,7 @@ import type {
   Guest,
   GuestImage,
   GuestSnapshot,
+  GuestTemplate,
   HAGroup,
   HAPolicy,
   HAResource,
@@ -181,6 +182,7 @@ export {
   FOUND_ANNOTATION,
 } from "./snapshots.ts";
 export { STABLE_AFTER_MS } from "./stable-run.ts";
+export { awaitsTemplate, TEMPLATE_FIELDS, templateRecord } from "./templates.ts";
 export { byAge, CLUSTER_UID, continuesCluster, corosyncName, theCluster } from "./the-cluster.ts";
 export * from "./types.ts";
 export { type VmidTwins, vmidNotUnique, vmidTwins } from "./vmid-twins.ts";
@@ -194,6 +196,7 @@ export const CLUSTERS: ResourceType<Cluster> = namespaced("Cluster", "clusters")
 export const CLUSTER_NODES: ResourceType<ClusterNode> = namespaced("ClusterNode", "clusternodes");
 export const GUESTS: ResourceType<Guest> = namespaced("Guest", "guests");
 export const GUEST_IMAGES: ResourceType<GuestImage> = namespaced("GuestImage", "guestimages");
+export const GUEST_TEMPLATES: ResourceType<GuestTemplate> = namespaced("GuestTemplate", "guesttemplates");
 export const HA_RESOURCES: ResourceType<HAResource> = namespaced("HAResource", "haresources");
 export const HA_GROUPS: ResourceType<HAGroup> = namespaced("HAGroup", "hagroups");
 export const HA_RULES: ResourceType<HARule> = namespaced("HARule", "harules");

@@ -80,6 +80,7 @@ const files = [
   "clusternode",
   "guest",
   "guestimage",
+  "guesttemplate",
   "haresource",
   "hagroup",
   "harule",

@@ -24,7 +24,14 @@ export function definitionOf({ status }: Pick<GuestSnapshot, "status">): GuestSp
 /** The spec of a new machine like this one, without all that two guests must not share. Undefined for a guest that is no machine. */
 export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | undefined {
   if (spec.machine === undefined) return undefined;
-  const { vmid: _vmid, initialNodeName: _node, runStrategy: _runs, readinessProbe, ...rest } = spec;
+  const {
+    vmid: _vmid,
+    initialNodeName: _node,
+    runStrategy: _runs,
+    template: _template,
+    readinessProbe,
+    ...rest
+  } = spec;
   const { image: _image, uuid: _uuid, networks, cloudInit, ...machine } = spec.machine;
   const { networkData: _static, ...seed } = cloudInit ?? {};
   const cards = networks?.map(({ macAddress: _mac, address: _address, gateway: _gateway, ...card }) => card);

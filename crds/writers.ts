@@ -15,6 +15,7 @@ import {
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 import { CONSOLE_TEXT_ANNOTATION, DRILL_LABEL } from "./snapshots.ts";
+import { TEMPLATE_FIELDS } from "./templates.ts";
 
 /** Field managers of the controllers. A controller has several when a late write of one part must not undo a write of another. */
 export const MANAGERS = {
@@ -26,6 +27,7 @@ export const MANAGERS = {
   resilience: "quorate-resilience",
   policies: "quorate-policies",
   images: "quorate-images",
+  templates: "quorate-templates",
   backups: "quorate-backups",
   cloudInit: "quorate-cloud-init",
   console: "quorate-console",
@@ -175,6 +177,19 @@ export const WRITERS: readonly Writer[] = [
     sets: [...status("state"), ...conditions("Ready")],
   },
   { kind: "Guest", ...GUEST_AGENT, owns: ["status"] },
+  {
+    kind: "Guest",
+    manager: MANAGERS.templates,
+    who: "templates controller",
+    owns: [],
+    sets: [...TEMPLATE_FIELDS, "template.takenSpec"].map((field) => `spec.${field}`),
+  },
+  {
+    kind: "GuestTemplate",
+    manager: MANAGERS.templates,
+    who: "templates controller",
+    owns: [...status("observedGeneration", "guests"), ...conditions("Ready")],
+  },
   {
     kind: "GuestImage",
     manager: MANAGERS.images,

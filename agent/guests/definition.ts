@@ -25,12 +25,13 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   const { machine, resources } = guest.spec;
   const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
+  const mayClone = guest.spec.template === undefined ? {} : { mayClone: true as const };
   const volumes = volumesOf(guest).map(({ name: volume, storageName: storage, size, bootOrder, bus, image }) => ({
     ...{ vmid, volume, storage, sizeBytes: bytesOf(size) },
     ...(bootOrder === undefined ? {} : { bootOrder }),
     ...(bus === undefined ? {} : { bus }),
     ...(image === undefined ? {} : { image }),
-    ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : {}),
+    ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : mayClone),
   }));
   const common = { vmid, cpus: resources.cpu, memoryBytes: bytesOf(resources.memory), volumes };
   for (const shape of SHAPES) {

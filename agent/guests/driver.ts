@@ -17,6 +17,8 @@ export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrde
   readonly sizeBytes: number;
   /** It holds UEFI variables or the state of a TPM. It is no disk of the guest, and its size is that of what it holds. */
   readonly isState?: true;
+  /** Other guests are likely to begin with the same image, so they may share its blocks. */
+  readonly mayClone?: true;
 }
 
 /** The full definition of a guest for its host. Only its driver reads `spec`. */

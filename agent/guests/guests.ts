@@ -181,7 +181,7 @@ export class Guests {
       const image = images[i];
       await storageOf(guest, ref, storage).ensureVolume(ref, {
         sizeBytes: ref.sizeBytes,
-        ...(image === undefined ? {} : { image }),
+        ...(image === undefined ? {} : { image, ...(ref.mayClone && { mayClone: true }) }),
         ...(guest.uid === undefined ? {} : { guest: guest.uid }),
       });
     }

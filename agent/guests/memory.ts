@@ -1,4 +1,4 @@
-import { type DiskRemoval, type Guest, type GuestVolumeStatus, volumesOf } from "../../crds/index.ts";
+import { type DiskRemoval, type Guest, type GuestVolumeStatus, templateRecord, volumesOf } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 import { HardwareRecords } from "./hardware-records.ts";
 
@@ -15,6 +15,8 @@ export interface GuestMemory {
   readonly uids: readonly string[];
   /** As in `Guest.status.volumes` since its last start here. Absent: not known. */
   readonly volumes?: readonly GuestVolumeStatus[];
+  /** See `templateRecord`. */
+  readonly template?: string;
 }
 
 /** The names of guests and namespaces hold no dot. */
@@ -23,12 +25,14 @@ function fileOf(namespace: string, guest: string): string {
 }
 
 /** @returns undefined for an object that has no id yet. */
-export function memoryOf({ metadata, status }: Guest): GuestMemory | undefined {
+export function memoryOf(guest: Guest): GuestMemory | undefined {
+  const { metadata, status } = guest;
+  const template = templateRecord(guest);
   const { vmid, adoptedFrom = [], volumes = [] } = status ?? {};
   const { name, uid } = metadata;
   if (vmid === undefined || uid === undefined) return undefined;
   const before = adoptedFrom.filter((one) => one !== uid);
-  return { guest: name, vmid, uids: [uid, ...before].slice(0, 16), volumes };
+  return { guest: name, vmid, uids: [uid, ...before].slice(0, 16), volumes, ...(template && { template }) };
 }
 
 export async function remember(host: Host, namespace: string, memory: GuestMemory): Promise<void> {
@@ -49,11 +53,11 @@ export async function remembered(host: Host, namespace: string): Promise<GuestMe
 
 function parse(text: string): GuestMemory | undefined {
   try {
-    const { guest, vmid, uids, volumes } = JSON.parse(text) as Partial<GuestMemory>;
+    const { guest, vmid, uids, volumes, template } = JSON.parse(text) as Partial<GuestMemory>;
     const isSense = typeof guest === "string" && Number.isSafeInteger(vmid) && Array.isArray(uids);
     if (!isSense || vmid === undefined || !uids.every((uid) => typeof uid === "string")) return undefined;
     const isList = Array.isArray(volumes) && volumes.every((volume) => typeof volume?.name === "string");
-    return { guest, vmid, uids, ...(isList ? { volumes } : {}) };
+    return { guest, vmid, uids, ...(isList ? { volumes } : {}), ...(typeof template === "string" && { template }) };
   } catch {
     // A missing record says enough.
     return undefined;

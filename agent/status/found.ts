@@ -76,9 +76,9 @@ export class FoundHere {
   async #lookForGuests(): Promise<FoundGuest[]> {
     const { host, namespace, here } = this.#options;
     const guests = new Map<string, FoundGuest>(
-      (await remembered(host, namespace)).map(({ guest, vmid, uids }) => [
+      (await remembered(host, namespace)).map(({ guest, vmid, uids, template }) => [
         guest,
-        { name: guest, running: false, vmid, uids: [...uids] },
+        { name: guest, running: false, vmid, uids: [...uids], ...(template && { template }) },
       ]),
     );
     for (const name of here()) guests.set(name, { ...(guests.get(name) ?? { name }), running: true });

@@ -80,12 +80,15 @@ export interface StorageDriver {
 
   /**
    * Makes the volume when there is none: sparse, of `sizeBytes`, filled from `image` (an absolute path on the host, raw)
-   * when given. Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
+   * when given; with `mayClone` it may be a clone of the image. Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
    * data: for any other, a missing disk is a loss to be shown, not to be papered over with an empty one. A disk that is
    * there and does not say that it is of `guest` (the uid of its object) is left over from another: `OtherGuest`.
    * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`.
    */
-  ensureVolume(id: VolumeId, options: { sizeBytes: number; image?: string; guest?: string }): Promise<{ path: string }>;
+  ensureVolume(
+    id: VolumeId,
+    options: { sizeBytes: number; image?: string; mayClone?: boolean; guest?: string },
+  ): Promise<{ path: string }>;
 
   /** Throws `OtherGuest` if the volume exists and belongs to another Guest object. */
   requireGuest(id: VolumeId, guest: string | undefined): Promise<void>;

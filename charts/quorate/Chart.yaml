@@ -19,6 +19,7 @@ annotations:
     - {kind: ClusterNode, version: v1alpha1, name: clusternodes.quorate.dev, displayName: Cluster node, description: "A host of the cluster"}
     - {kind: Guest, version: v1alpha1, name: guests.quorate.dev, displayName: Guest, description: "A virtual machine or a service on a host"}
     - {kind: GuestImage, version: v1alpha1, name: guestimages.quorate.dev, displayName: Guest image, description: "A disk image or an ISO for machines"}
+    - {kind: GuestTemplate, version: v1alpha1, name: guesttemplates.quorate.dev, displayName: Guest template, description: "What several machines have in common"}
     - {kind: HAResource, version: v1alpha1, name: haresources.quorate.dev, displayName: HA resource, description: "Keeps a guest in the requested state, on another host if its own dies"}
     - {kind: HAGroup, version: v1alpha1, name: hagroups.quorate.dev, displayName: HA group, description: "Nodes with priorities for HA resources"}
     - {kind: HARule, version: v1alpha1, name: harules.quorate.dev, displayName: HA rule, description: "Affinity of HA resources to nodes or to each other"}

@@ -130,6 +130,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     runStrategy,
     machine,
     volumes = [],
+    template,
     ...rest
   } = (isSame ? undefined : cloneSpec(was.spec, source)) ?? was.spec;
   // The vmid is in its hardware addresses, and in the instance id of cloud-init.
@@ -143,6 +144,8 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     source,
     volumes: volumes.map((volume) => ({ ...volume, storageName: restore.spec.storageName ?? volume.storageName })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
+    // Overrides are in the fields already, and would undo what is changed here.
+    ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
     ...(isSame && isFree && vmid !== undefined && { vmid }),
     ...(node !== undefined && { initialNodeName: node }),

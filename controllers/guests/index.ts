@@ -1,3 +1,4 @@
 /** The values that controllers give to guests: their numbers and nodes. The only way in. */
 export { adoptGuest, type GuestAdoption, type On } from "./adopt-guest.ts";
 export { guestsController } from "./controller.ts";
+export { templatesController } from "./templates.ts";

@@ -1,5 +1,5 @@
 /** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
-import { byAge, type Guest, STORE_WENT_BACK } from "../../crds/index.ts";
+import { awaitsTemplate, byAge, type Guest, STORE_WENT_BACK } from "../../crds/index.ts";
 import type { Given, NotPlaced } from "../binding.ts";
 import { importObstacle } from "./imported.ts";
 import { type Neighbourhood, Places } from "./placement.ts";
@@ -25,8 +25,10 @@ export function decidePlaces(around: Neighbourhood & Witnesses): ReadonlyMap<str
   return verdicts;
 }
 
-function isUnplaced({ metadata, status }: Guest): boolean {
-  return status?.nodeName === undefined && metadata.deletionTimestamp === undefined;
+function isUnplaced(guest: Guest): boolean {
+  return (
+    guest.status?.nodeName === undefined && guest.metadata.deletionTimestamp === undefined && !awaitsTemplate(guest)
+  );
 }
 
 export function withGiven(guest: Guest, given: Given): Guest {

@@ -2,7 +2,7 @@
  * Matches Guest objects with the guests that hosts report: where each one runs or has its disks, its vmid, and the uids that its disks name.
  * Pure.
  */
-import type { ClusterNode, FoundDisk, FoundGuest, Guest } from "../../crds/index.ts";
+import { awaitsTemplate, type ClusterNode, type FoundDisk, type FoundGuest, type Guest } from "../../crds/index.ts";
 import { adoptGuest, type GuestAdoption, type On } from "../guests/index.ts";
 
 export interface GuestsInput {
@@ -31,6 +31,10 @@ export function adoptGuests({ nodes, guests, alive }: GuestsInput): GuestsAdopti
   for (const guest of guests) {
     const found = adoptGuest(guest, known, disks);
     if (typeof found === "string") return { problem: found };
+    if (found !== undefined && awaitsTemplate(guest))
+      return {
+        problem: `Guest "${found.guest}" has not got the fields of its GuestTemplate yet; see its condition Ready`,
+      };
     if (found !== undefined) adopted.push(found);
   }
   const twin = adopted.find((one) =>

@@ -10,6 +10,7 @@ import {
   FAILOVER_TESTS,
   GUEST_IMAGES,
   GUEST_SNAPSHOTS,
+  GUEST_TEMPLATES,
   GUESTS,
   HA_GROUPS,
   HA_POLICIES,
@@ -51,6 +52,7 @@ export class ClusterCaches {
   readonly nodes;
   readonly guests;
   readonly images;
+  readonly templates;
   readonly backupStores;
   readonly backupPolicies;
   readonly backups;
@@ -85,6 +87,7 @@ export class ClusterCaches {
     this.backupPolicies = cache(BACKUP_POLICIES);
     this.backups = cache(BACKUPS);
     this.restores = cache(RESTORES);
+    this.templates = cache(GUEST_TEMPLATES);
     this.resources = cache(HA_RESOURCES);
     this.groups = cache(HA_GROUPS);
     this.rules = cache(HA_RULES);

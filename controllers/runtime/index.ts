@@ -13,4 +13,4 @@ export {
 export { execute } from "./execute.ts";
 export { aborted, type Leadership } from "./leadership.ts";
 export type { Snapshot } from "./snapshot.ts";
-export { apart, attempt, carryOut, inOrder, NOTHING, tell, type Work } from "./work.ts";
+export { apart, attempt, carryOut, ifRefused, inOrder, NOTHING, tell, type Work } from "./work.ts";

@@ -10,6 +10,7 @@ import {
   type Guest,
   type GuestImage,
   type GuestSnapshot,
+  type GuestTemplate,
   type HAGroup,
   type HAPolicy,
   type HAResource,
@@ -37,6 +38,7 @@ export interface Snapshot {
   readonly backupPolicies: readonly BackupPolicy[];
   readonly backups: readonly Backup[];
   readonly restores: readonly Restore[];
+  readonly templates: readonly GuestTemplate[];
   readonly resources: readonly HAResource[];
   readonly groups: readonly HAGroup[];
   readonly rules: readonly HARule[];
@@ -75,6 +77,7 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     backupPolicies: caches.backupPolicies.list(namespace),
     backups: caches.backups.list(namespace),
     restores: caches.restores.list(namespace),
+    templates: caches.templates.list(namespace),
     resources: caches.resources.list(namespace),
     groups: caches.groups.list(namespace),
     rules: caches.rules.list(namespace),

@@ -1,6 +1,13 @@
 /** The work that a plan asks for, as data. */
 
-import type { EventRecorder, Happening, KubeApi, Write } from "../../kube/index.ts";
+import {
+  type EventRecorder,
+  ForbiddenError,
+  type Happening,
+  InvalidError,
+  type KubeApi,
+  type Write,
+} from "../../kube/index.ts";
 import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { execute } from "./execute.ts";
@@ -8,7 +15,7 @@ import { execute } from "./execute.ts";
 /** How many independent writes wait for the API server at the same time. More would hold up the renewal of the leader's Lease. */
 const AT_A_TIME = 4;
 
-export type Work = Write | News | Failure | Several;
+export type Work = Write | News | Failure | Several | Refusable;
 
 /** An event for people. It is written after all work before it is done. */
 interface News {
@@ -30,6 +37,17 @@ interface Failure {
 interface Several {
   readonly verb: "inOrder" | "apart";
   readonly work: readonly Work[];
+}
+
+interface Refusable {
+  readonly verb: "ifRefused";
+  readonly write: Write;
+  readonly instead: (refusal: QuorateError) => Work;
+}
+
+/** For a write that holds what users wrote, which only the API server can judge. If it refuses that, the other work is done in its place. */
+export function ifRefused(write: Write, instead: Refusable["instead"]): Work {
+  return { verb: "ifRefused", write, instead };
 }
 
 /** One after the other; the first that fails ends it. */
@@ -91,6 +109,11 @@ export async function carryOut(work: Work, parts: WorkParts, signal: AbortSignal
       if (event !== undefined) parts.events?.event({ ...event, note });
       return;
     }
+    case "ifRefused":
+      return execute(parts.client, work.write).catch((error: unknown) => {
+        if (!(error instanceof InvalidError || error instanceof ForbiddenError)) throw error;
+        return carryOut(work.instead(error), parts, signal);
+      });
     case "fail":
       throw work.error;
     default:

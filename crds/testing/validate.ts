@@ -60,6 +60,7 @@ function allValidators(): Map<string, () => ValidateFunction> {
   const ajv = new Ajv({ strict: true, allErrors: true, useDefaults: true, verbose: true, code: { optimize: false } });
   ajvFormats.default(ajv, ["date-time", "int32", "int64"]);
   ajv.addVocabulary(["x-kubernetes-list-type", "x-kubernetes-map-type", "x-kubernetes-list-map-keys"]);
+  ajv.addKeyword("x-kubernetes-preserve-unknown-fields");
   ajv.addKeyword({ keyword: "x-kubernetes-validations", schemaType: "array", validate: checkRules, errors: true });
   return new Map(
     crdManifests().map((manifest) => {

@@ -107,6 +107,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     env: { QUORATE_STORAGE: "btrfs" },
   },
   images: { about: "all formats of images, and downloads through a proxy", also: ["agent/images/images.host.test.ts"] },
+  templates: {
+    about: "guests from a template, with a real API server, and as clones on ZFS",
+    only: ["controllers/guests/templates.api.test.ts", "agent/storage/zfs/zfs-images.host.test.ts"],
+  },
   adoption: { about: "datasets of Proxmox VE are adopted, and replicated by a difference", only: ADOPTION },
   "zvol-adoption": {
     about: "the same with zvols, on ZFS in the kernel",

@@ -10,7 +10,15 @@ import { runtimeFolder } from "../../agent/guests/names.ts";
 import { machineConsole } from "../../agent/guests/qemu/console.ts";
 import { FakeHost } from "../../agent/host/testing/fake-host.ts";
 import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
-import { CLUSTER_NODES, CONSOLE_SESSIONS, GUEST_IMAGES, GUESTS, type Guest } from "../../crds/index.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTERS,
+  CONSOLE_SESSIONS,
+  GUEST_IMAGES,
+  GUEST_TEMPLATES,
+  GUESTS,
+  type Guest,
+} from "../../crds/index.ts";
 import { EVENTS, KubeClient } from "../../kube/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
@@ -20,6 +28,8 @@ import { sessionKey } from "../../relay/index.ts";
 import { type Relay, startRelay } from "../../relay/server.ts";
 import { whyNotAvailable } from "../../tools/index.ts";
 import { uploadImage } from "../images/upload.ts";
+import { createOva } from "../import/ova/index.ts";
+import { packOva } from "../import/testing/ova.ts";
 import { openGuest } from "./guest.ts";
 import type { Place } from "./session.ts";
 import { startPlugin, typeOnConsole, type User, vncGreeting } from "./testing/index.ts";
@@ -228,6 +238,21 @@ describe("consoles through the API server", { skip }, () => {
     assert.deepEqual(received, [`n2 debian-13 ${digest}`, `n1 debian-13 ${digest}`]);
     appendFileSync(file, "x");
     await assert.rejects(upload(), /exists with another digest/);
+    await noSessions();
+  });
+
+  it("sends the disk of an OVA from within the archive, and creates its template", async () => {
+    const spec = { links: [{ network: "10.6.0.0/24" }], storages: [{ name: "tank", type: "ZFS", dataset: "tank" }] };
+    await admin.create(CLUSTERS, { metadata: { namespace, name: "lab" }, spec } as never);
+    const disk = randomBytes(70_001);
+    const [file, place] = [packOva(hosts.n1.path("/"), disk), await placeOf("ada")];
+    const create = (bridge: string) => createOva(place, file, { bridge, node: ["n2"] }, { line() {}, progress() {} });
+    await create("br0");
+    assert.equal(received.at(-1), `n2 mail-gateway-disk-0 sha256:${createHash("sha256").update(disk).digest("hex")}`);
+    const template = await admin.get(GUEST_TEMPLATES, { namespace, name: "mail-gateway" });
+    assert.equal(template?.spec.volumes?.[0]?.storageName, "tank");
+    await create("br0");
+    await assert.rejects(create("br1"), /exists with another spec/);
     await noSessions();
   });
 });

@@ -17,8 +17,13 @@ export interface UploadOptions {
   readonly node?: readonly string[];
 }
 
-interface Upload {
+/** A file, or a part of an archive. */
+export interface Upload {
   readonly file: string;
+  /** Where it begins in the file [0]. */
+  readonly start?: number;
+  /** Its SHA-256 as in a GuestImage, if that is known. */
+  readonly digest?: string;
   readonly bytes: number;
   readonly name: string;
 }
@@ -26,7 +31,17 @@ interface Upload {
 /** Creates the GuestImage unless it exists, and sends the file to each node that lacks it. A node that fails does not hold up the others. */
 export async function uploadImage(place: Place, file: string, options: UploadOptions, printer: Printer): Promise<void> {
   const upload = { file, bytes: await sizeOf(file), name: options.name ?? nameOf(file) };
-  const nodes = await nodesOf(place, options.node);
+  await sendImage(place, upload, options.node, printer);
+}
+
+/** As `uploadImage`. @param wanted the nodes [all] */
+export async function sendImage(
+  place: Place,
+  upload: Upload,
+  wanted: readonly string[] | undefined,
+  printer: Printer,
+): Promise<void> {
+  const nodes = await nodesOf(place, wanted);
   const image = await declare(place, upload, printer);
   const failed: string[] = [];
   for (const node of nodes) {
@@ -85,10 +100,8 @@ async function declare({ client, namespace }: Place, upload: Upload, printer: Pr
     new QuorateError("NameTaken", `GuestImage "${name}" exists ${why}; give another --name, or delete it first`);
   if (present?.spec.url !== undefined) throw taken("and is downloaded from a URL");
   const algorithm = present?.spec.digest?.startsWith("sha512:") === true ? "sha512" : "sha256";
-  const hash = createHash(algorithm);
-  for await (const chunk of read(upload, (percent) => printer.progress(`reading ${file}: ${percent}%`)))
-    hash.update(chunk);
-  const digest = `${algorithm}:${hash.digest("hex")}`;
+  const digest =
+    (algorithm === "sha256" && upload.digest) || `${algorithm}:${(await hashesOf(upload, [algorithm], printer))[0]}`;
   if (present !== undefined) {
     if (present.spec.digest?.toLowerCase() !== digest) throw taken(`with another digest than that of ${file}`);
     return present;
@@ -97,6 +110,14 @@ async function declare({ client, namespace }: Place, upload: Upload, printer: Pr
   const created = await client.create(GUEST_IMAGES, image, { fieldManager: "kubectl-quorate" });
   printer.line(`GuestImage ${name} created, ${digest}`);
   return created;
+}
+
+/** In hexadecimal, one for each algorithm. */
+export async function hashesOf(upload: Upload, algorithms: readonly string[], printer: Printer): Promise<string[]> {
+  const hashes = algorithms.map((algorithm) => createHash(algorithm));
+  for await (const chunk of read(upload, (percent) => printer.progress(`reading ${upload.file}: ${percent}%`)))
+    for (const hash of hashes) hash.update(chunk);
+  return hashes.map((hash) => hash.digest("hex"));
 }
 
 function hasImage({ metadata, status }: GuestImage, node: string): boolean {
@@ -121,10 +142,13 @@ async function send(place: Place, upload: Upload, node: string, printer: Printer
 }
 
 /** @param onProgress called when the percentage changes */
-async function* read({ file, bytes }: Upload, onProgress: (percent: number) => void): AsyncGenerator<Buffer> {
+async function* read(
+  { file, bytes, start = 0 }: Upload,
+  onProgress: (percent: number) => void,
+): AsyncGenerator<Buffer> {
   let done = 0;
   const percent = () => Math.floor((100 * done) / bytes);
-  const chunks = createReadStream(file, { end: bytes - 1 })[Symbol.asyncIterator]();
+  const chunks = createReadStream(file, { start, end: start + bytes - 1 })[Symbol.asyncIterator]();
   try {
     while (done < bytes) {
       const { value } = await chunks.next().catch((cause: unknown) => {

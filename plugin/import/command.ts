@@ -1,7 +1,11 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { clock, print, tellProblem, withConnection } from "../command-line.ts";
-import { type ConnectionFlags, objectName } from "../connection.ts";
+import { type ConnectionFlags, connectTo, objectName } from "../connection.ts";
+import { printerOn } from "../printer.ts";
+import { objectNames } from "../selection.ts";
+import { isBridge } from "./machines.ts";
 import { type Imported, yamlOf } from "./manifests.ts";
+import type { OvaOptions } from "./ova/index.ts";
 
 /** Each reader is loaded on demand: they bring controllers and an XML parser with them, which no other command needs. */
 export function addImporting(top: Command): void {
@@ -37,6 +41,30 @@ export function addImporting(top: Command): void {
       const [{ importLibvirt }, { readTextFile }] = await Promise.all([import("./libvirt.ts"), import("./files.ts")]);
       show(importLibvirt(file, await readTextFile(file), options), command);
     });
+  addOva(importing);
+}
+
+function addOva(importing: Command): void {
+  importing
+    .command("ova")
+    .description("create GuestImages and a GuestTemplate from an appliance, and send its disks to the nodes")
+    .argument("<file>", "an OVA with one machine")
+    .option("--name <name>", "name of the GuestTemplate [that of the machine]", labelOf)
+    .option("--storage <name>", "the storage for its volumes [the first one of the Cluster]", labelOf)
+    .option("--bridge <name>", "the bridge for its network cards", bridgeOf, "br0")
+    .option("--node <name>", "send the disks only to this node; may be repeated [all nodes]", objectNames)
+    .option("--dry-run", "print the manifests, without a cluster", false)
+    .action(async (file: string, options: OvaOptions & { dryRun: boolean }, command: Command) => {
+      const { createOva, readOva } = await import("./ova/index.ts");
+      if (options.dryRun) return show(await readOva(file, options, printerOn(process.stderr)), command);
+      const place = { ...connectTo(command.optsWithGlobals()), clock, signal: new AbortController().signal };
+      for (const notice of await createOva(place, file, options, printerOn(process.stdout))) tellProblem(notice);
+    });
+}
+
+function bridgeOf(text: string): string {
+  if (isBridge(text)) return text;
+  throw new InvalidArgumentError("use the name of a bridge of the hosts, such as br0.");
 }
 
 function show({ manifests, notices }: Imported, command: Command): void {

@@ -6,6 +6,9 @@ import { Turns } from "../../turns.ts";
 import { COPY_TIMEOUT_MS, DISK_FILE, growDiskFile, requireSize } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
+/** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
+export const ZVOL_BLOCK_BYTES = 16_384;
+
 export interface ZfsFormat {
   readonly type: "filesystem" | "volume";
   /** Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed. */

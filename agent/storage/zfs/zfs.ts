@@ -21,8 +21,9 @@ import {
   ZfsCli,
 } from "./zfs-cli.ts";
 import { examineDisk } from "./zfs-existing.ts";
-import { blockFormat, fileFormat, fillZvol } from "./zfs-formats.ts";
+import { blockFormat, fileFormat, fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
+import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
 import { ZfsIncoming } from "./zfs-incoming.ts";
 import { ZfsKept } from "./zfs-kept.ts";
 import { ZfsKeys } from "./zfs-keys.ts";
@@ -37,9 +38,6 @@ import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
 
 type NewVolume = Parameters<StorageDriver["ensureVolume"]>[1];
-
-/** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
-const ZVOL_BLOCK_BYTES = 16_384;
 
 /** Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node becomes the guest's owner. */
 export class ZfsStorage implements StorageDriver {
@@ -107,16 +105,20 @@ export class ZfsStorage implements StorageDriver {
       await this.#say(dataset, options.guest);
     }
     if (isFile) await ensureDiskFile(this.#host, dirname(path), options);
+    if (options.mayClone) await this.grow(id, options.sizeBytes);
     return { path };
   }
 
   async #create(id: VolumeId, volume: NewVolume): Promise<Properties> {
     await this.#requireStorage();
-    const options = asOptions({
-      ...(await this.#parts.keys.ofNewVolume(this.#dataset)),
-      ...(volume.guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(volume.guest) }),
-    });
-    if (this.#parts.format.type === "volume") await this.#createZvol(id, volume, options);
+    const { image, mayClone, guest, sizeBytes } = volume;
+    const encryption = await this.#parts.keys.ofNewVolume(this.#dataset);
+    const owner = guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) };
+    const options = asOptions({ ...encryption, ...owner });
+    // A clone cannot be an encryption root of its own.
+    if (mayClone && image !== undefined && Object.keys(encryption).length === 0)
+      await cloneImage(this.#parts, this.#of(id), { image, sizeBytes }, owner);
+    else if (this.#parts.format.type === "volume") await this.#createZvol(id, volume, options);
     else await this.#zfs.change("create", "-o", "atime=off", ...options, this.#of(id));
     return (await this.#zfs.own(this.#of(id))) ?? new Map();
   }
@@ -218,8 +220,9 @@ export class ZfsStorage implements StorageDriver {
     if (properties !== undefined) await this.#parts.format.close(dataset, properties);
   }
 
-  destroy(id: VolumeId): Promise<void> {
-    return this.#branches.destroyVolume(id);
+  async destroy(id: VolumeId): Promise<void> {
+    await this.#branches.destroyVolume(id);
+    await removeUnusedImages(this.#parts);
   }
 
   async health(noteFree?: (bytes: number) => void): Promise<StorageState> {

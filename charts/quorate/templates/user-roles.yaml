@@ -44,7 +44,7 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" .) | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
+    resources: [clusters, clusternodes, guests, guestimages, guesttemplates, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   - apiGroups: [quorate.dev]
     resources: [guests/console]

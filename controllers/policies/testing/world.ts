@@ -167,7 +167,7 @@ export class World {
     } else if (work.verb === "tell") {
       if (work.event !== undefined) this.told.push(work.event.reason);
     } else {
-      assert.ok(work.verb !== "fail");
+      assert.ok(work.verb !== "fail" && work.verb !== "ifRefused");
       this.#write(work);
     }
   }

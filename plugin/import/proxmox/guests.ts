@@ -55,9 +55,7 @@ export function guestsOf(context: Context, storages: Storages): Guests {
     const { vmid, node, settings, wanted } = config;
     const machine = config.isContainer
       ? `this version runs no containers. Keep it on Proxmox VE, or move its service into a machine. It has: ${describeContainer(config)}`
-      : config.isTemplate
-        ? "it is a template. Upload its disk as a GuestImage, and keep the disk for as long as linked clones of it exist"
-        : machineOf(config, storages);
+      : machineOf(config, storages);
     if (typeof machine === "string") {
       const what = `${config.isContainer ? "container" : "machine"} ${vmid}`;
       settings.drop(`${what}${wanted && ` (${quoted(wanted)})`} on ${node} is not taken over: ${machine}`);
@@ -72,6 +70,15 @@ export function guestsOf(context: Context, storages: Storages): Guests {
       settings.place,
       config.notes || percentDecoded(settings.text("description") ?? ""),
     );
+    if (config.isTemplate) {
+      settings.say(
+        `template ${vmid} becomes the GuestTemplate ${name}; keep its disks for as long as linked clones of them exist`,
+      );
+      missing.set(vmid, `machine ${vmid} is a template`);
+      finishMachine(settings);
+      manifests.push(() => ({ kind: "GuestTemplate", name, labels, notes, spec: machine }));
+      continue;
+    }
     const spec = {
       ...{ vmid, initialNodeName: node, source: { importedFrom: "Proxmox VE" } },
       onBoot: settings.flag("onboot") || undefined,

@@ -110,7 +110,9 @@ export function machineOf(owner: Owner, storages: Storages): Machine | string {
       machineType: machineTypeOf(settings),
       ...firmware,
       agent: agent.flag("enabled") === true ? "Enabled" : undefined,
-      networks: owner.isTemplate ? networks.map((network) => ({ ...network, macAddress: undefined })) : networks,
+      networks: owner.isTemplate
+        ? networks.map((network) => ({ ...network, macAddress: undefined, address: undefined, gateway: undefined }))
+        : networks,
       cdDrives,
       cloudInit: hasCloudInit ? cloudInitOf(settings) : undefined,
     },

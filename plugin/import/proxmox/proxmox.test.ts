@@ -116,6 +116,16 @@ describe("a tree of versions 6 and 7", () => {
     );
   });
 
+  it("gives a template without what only one machine can have", () => {
+    assert.deepEqual(specs("GuestTemplate")["cloud-base"], {
+      resources: { cpu: 1, memory: "1Gi" },
+      volumes: [
+        { name: "scsi0", storageName: "local-zfs", size: "2252Mi", bus: "SCSI", bootOrder: 1, image: "vm-9000-scsi0" },
+      ],
+      machine: { cpuModel: "kvm64", networks: [{ name: "net0", bridge: "vmbr0" }], cloudInit: {} },
+    });
+  });
+
   it("tells what stays behind, with file and line", () => {
     told(
       /100.conf:42: snapshot "with_ram".*vm-100-state-with_ram/,

@@ -13,14 +13,14 @@ metadata:
   labels: {{- include "quorate.labels" (dict "root" . "component" "controllers") | nindent 4 }}
 rules:
   - apiGroups: [quorate.dev]
-    resources: [clusters, clusternodes, guests, guestimages, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations, diskinventories]
+    resources: [clusters, clusternodes, guests, guestimages, guesttemplates, haresources, hagroups, harules, replicationjobs, replicationpolicies, hapolicies, migrations, diskinventories]
     verbs: [get, list, watch]
   # Finalizers, and annotations such as the vmids that were ever used.
   - apiGroups: [quorate.dev]
     resources: [clusters, clusternodes, guests, replicationjobs]
     verbs: [patch]
   - apiGroups: [quorate.dev]
-    resources: [clusters/status, clusternodes/status, guests/status, guestimages/status, haresources/status, hagroups/status, harules/status, replicationjobs/status, replicationpolicies/status, hapolicies/status, migrations/status]
+    resources: [clusters/status, clusternodes/status, guests/status, guestimages/status, guesttemplates/status, haresources/status, hagroups/status, harules/status, replicationjobs/status, replicationpolicies/status, hapolicies/status, migrations/status]
     verbs: [patch]
   - apiGroups: [quorate.dev]
     resources: [backupstores, backuppolicies, backups, restores]

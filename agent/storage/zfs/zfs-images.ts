@@ -1,0 +1,73 @@
+/** Images as snapshots, of which new volumes are clones. Each is a dataset `image-KEY` beside the volumes, and stays while one of them needs it. */
+import { createHash } from "node:crypto";
+import { dirname } from "node:path";
+import { classify } from "../../../lib/errors.ts";
+import { Turns } from "../../turns.ts";
+import { askAboutFile, ensureDiskFile, requireFit } from "../disk-file.ts";
+import { AUTO_SNAPSHOT_PROPERTY, asOptions, type Settings } from "./zfs-cli.ts";
+import { fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
+import type { ZfsParts } from "./zfs-parts.ts";
+
+/** It is taken last, so an image that has it is whole. */
+const SNAPSHOT = "whole";
+
+/** By storage: no image is removed between its making and its first clone. */
+const turns = new Turns();
+
+/** Makes the dataset as a clone of the image, which is a raw file of the host. Its disk has the size of the image. */
+export async function cloneImage(
+  parts: ZfsParts,
+  dataset: string,
+  { image, sizeBytes }: { image: string; sizeBytes: number },
+  marks: Settings,
+): Promise<void> {
+  const { host, zfs, format } = parts;
+  await requireFit(host, dataset, sizeBytes, image);
+  // A file in the host's image folder may be replaced under its name.
+  const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
+  const key = createHash("sha256").update(`${image} ${identity}`).digest("hex").slice(0, 16);
+  const base = `${parts.dataset}/image-${key}`;
+  await turns.run(parts.dataset, async () => {
+    if ((await zfs.own(`${base}@${SNAPSHOT}`)) === undefined) {
+      await removeUnused(parts);
+      await makeImage(parts, base, image, Number.parseInt(identity, 10));
+    }
+    await zfs.change(
+      "clone",
+      ...asOptions({ ...format.inUse, ...(format.type === "filesystem" && { atime: "off" }), ...marks }),
+      `${base}@${SNAPSHOT}`,
+      dataset,
+    );
+  });
+}
+
+/** Call it after a volume was destroyed. */
+export function removeUnusedImages(parts: ZfsParts): Promise<void> {
+  return turns.run(parts.dataset, () => removeUnused(parts));
+}
+
+async function makeImage({ host, zfs, format }: ZfsParts, base: string, image: string, bytes: number): Promise<void> {
+  const upTo = (block: number) => Math.max(1, Math.ceil(bytes / block)) * block;
+  const isZvol = format.type === "volume";
+  const shape = isZvol ? ["-s", "-b", String(ZVOL_BLOCK_BYTES), "-V", String(upTo(ZVOL_BLOCK_BYTES))] : [];
+  await zfs.change("create", ...shape, ...asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" }), base);
+  const own = async () => (await zfs.own(base)) ?? new Map();
+  const path = await format.open(base, await own(), "Writable");
+  if (isZvol) await fillZvol(host, base, image);
+  else await ensureDiskFile(host, dirname(path), { sizeBytes: upTo(512), image });
+  await format.close(base, await own());
+  await zfs.change("snapshot", `${base}@${SNAPSHOT}`);
+}
+
+/** Never -R, so ZFS itself refuses for an image that has a clone. */
+async function removeUnused({ zfs, dataset }: ZfsParts): Promise<void> {
+  const images = [...(await zfs.datasets(dataset, 1))].filter((name) =>
+    /^\/image-[0-9a-f]{16}$/.test(name.slice(dataset.length)),
+  );
+  if (images.length === 0) return;
+  const used = new Set([...(await zfs.origins(dataset)).values()].map((origin) => origin.split("@")[0]));
+  for (const image of images.filter((name) => !used.has(name)))
+    await zfs.change("destroy", "-r", image).catch((error: unknown) => {
+      if (classify(error).reason !== "Locked") throw error;
+    });
+}

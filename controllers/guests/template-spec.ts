@@ -1,0 +1,63 @@
+/** A Guest's fields, made of its template and its overrides. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import { TEMPLATE_FIELDS } from "../../crds/index.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const REFERENCES = ["password", "userData", "networkData"];
+
+/** Those of a spec that a template has. */
+export function templateFields(spec: object): Fields {
+  return Object.fromEntries(Object.entries(spec).filter(([name]) => TEMPLATE_FIELDS.some((field) => field === name)));
+}
+
+/** Objects are merged by field, and volumes, networks and CD drives by name. Other lists, and references, are replaced. */
+export function overridden(base: Fields, overrides: object = {}): Fields {
+  const merged = Object.entries(overrides).map(([name, value]) => {
+    const before = base[name];
+    if (isFields(value) && isFields(before) && !REFERENCES.includes(name)) return [name, overridden(before, value)];
+    if (!Array.isArray(value) || !Array.isArray(before) || !before.every(isFields)) return [name, value];
+    const named = (list: readonly Fields[], item: Fields) => list.find((each) => each.name === item.name);
+    const added = value.filter((item) => named(before, item) === undefined);
+    return [name, [...before.map((item) => overridden(item, named(value, item))), ...added]];
+  });
+  return { ...base, ...Object.fromEntries(merged) };
+}
+
+/** The JSON merge patch from one to the other. */
+export function difference(before: Fields, after: Fields): Fields {
+  const changes = Object.keys({ ...before, ...after }).flatMap((name) => {
+    const [old, value = null] = [before[name], after[name]];
+    if (isDeepStrictEqual(old, value)) return [];
+    return [[name, isFields(old) && isFields(value) ? difference(old, value) : value]];
+  });
+  return Object.fromEntries(changes);
+}
+
+/**
+ * The spec in a host's `templateRecord`, if that is of this template. Agents may read what a Guest names for cloud-init, so a host's word is
+ * not enough for that: only references that the template still has are kept.
+ */
+export function rememberedSpec(record: string | undefined, name: string, present: object = {}): Fields | undefined {
+  try {
+    const remembered = JSON.parse(record ?? "null") as { name: string; spec: Fields } | null;
+    if (remembered?.name !== name) return undefined;
+    const spec = templateFields(remembered.spec);
+    const [own, allowed] = [cloudInitOf(spec), cloudInitOf(templateFields(present))];
+    if (own === undefined) return spec;
+    const kept = Object.entries(own).filter(
+      ([field, value]) => !REFERENCES.includes(field) || isDeepStrictEqual(value, allowed?.[field]),
+    );
+    return { ...spec, machine: { ...(spec.machine as Fields), cloudInit: Object.fromEntries(kept) } };
+  } catch {
+    return undefined;
+  }
+}
+
+function cloudInitOf({ machine }: Fields): Fields | undefined {
+  return isFields(machine) && isFields(machine.cloudInit) ? machine.cloudInit : undefined;
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

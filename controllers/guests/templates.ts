@@ -1,0 +1,123 @@
+/** Completes the Guests that name a template, so that nobody else needs to know templates. */
+import {
+  awaitsTemplate,
+  CLUSTER_UID,
+  type Cluster,
+  GUEST_TEMPLATES,
+  GUESTS,
+  type Guest,
+  type GuestSpec,
+  type GuestTemplate,
+  isAdopted,
+  MANAGERS,
+  theCluster,
+} from "../../crds/index.ts";
+import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
+import type { NotPlaced } from "../binding.ts";
+import { conditionsOf, conditionWrite, ownStatusDiffers } from "../conditions.ts";
+import { apart, type Controller, ifRefused, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import { difference, overridden, rememberedSpec, templateFields } from "./template-spec.ts";
+import { whereaboutsOf } from "./whereabouts.ts";
+
+/** While a guest waits, for agents that fall silent. */
+const LOOK_AGAIN_MS = 2_000;
+const MESSAGE_LENGTH = 1024;
+
+export function templatesController(): Controller<never, Record<never, never>> {
+  return {
+    name: "templates",
+    reads: {
+      templates: true,
+      clusters: (cluster) => JSON.stringify([cluster?.spec.storages, cluster && isAdopted(cluster)]),
+      guests: (guest) =>
+        guest?.spec.template
+          ? JSON.stringify([guest.metadata.uid, guest.metadata.generation, guest.metadata.annotations])
+          : "none",
+      nodes: (node) => JSON.stringify([node?.status?.sought?.guestUids, node?.status?.found?.guests?.length]),
+    },
+    gather: {},
+    plan: (snapshot, _, { wallMs }) => {
+      const wall = rfc3339(wallMs);
+      const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+      const guests = snapshot.guests.filter(({ metadata, spec }) => spec.template && !metadata.deletionTimestamp);
+      const work = apart(
+        ...guests.map((guest) => (awaitsTemplate(guest) ? complete(guest, cluster, snapshot, wall) : override(guest))),
+        ...snapshot.templates.map((template) => statusWrite(template, guests, cluster, wall)),
+      );
+      return { work, lookAgainMs: guests.some(awaitsTemplate) ? LOOK_AGAIN_MS : undefined };
+    },
+  };
+}
+
+/** A guest that hosts know gets what it took when it was made. Only a new one takes the template as it is. */
+function complete(guest: Guest, cluster: Cluster | undefined, snapshot: Snapshot, wall: string): Work {
+  if (cluster === undefined) return NOTHING;
+  const say = (reason: NotPlaced, message: string) => {
+    const ready = { type: "Ready", status: "False", reason, message: message.slice(0, MESSAGE_LENGTH) } as const;
+    return conditionWrite(GUESTS, guest, ready, MANAGERS.guests, wall) ?? NOTHING;
+  };
+  const { name = "", overrides } = guest.spec.template ?? {};
+  const present = snapshot.templates.find(({ metadata }) => metadata.name === name)?.spec;
+  const known = snapshot.nodes
+    .flatMap(({ status }) => (isAdopted(cluster) ? status?.sought : status?.found)?.guests ?? [])
+    .filter((found) => found.name === guest.metadata.name);
+  let [taken = present] = known.flatMap(({ template }): object[] =>
+    [rememberedSpec(template, name, present) ?? []].flat(),
+  );
+  if (isAdopted(cluster)) {
+    const alive = [...snapshot.agents()].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
+    const spec = { ...guest.spec, ...overridden(templateFields(taken ?? {}), overrides) } as GuestSpec;
+    const whereabouts = whereaboutsOf({ ...guest, spec }, { ...snapshot, alive: new Set(alive) });
+    if ("message" in whereabouts) return say(whereabouts.is, whereabouts.message);
+    if (whereabouts.is === "New") taken = present;
+  } else if (known.length === 0) return NOTHING;
+  if (taken === undefined)
+    return say("TemplateNotApplied", `there is no GuestTemplate "${name}"; apply it, or correct spec.template.name`);
+  const fields = overridden(templateFields(taken), overrides);
+  return ifRefused(specWrite(guest, { machine: {}, ...fields, template: { takenSpec: taken } }), ({ message }) =>
+    say(
+      "TemplateNotApplied",
+      `GuestTemplate "${name}" and spec.template.overrides give no valid Guest; correct one of them: ${message}`,
+    ),
+  );
+}
+
+/** Overrides hold for as long as they stand. */
+function override(guest: Guest): Work {
+  const present = templateFields(guest.spec);
+  const change = difference(present, overridden(present, guest.spec.template?.overrides));
+  if (Object.keys(change).length === 0) return NOTHING;
+  return ifRefused(specWrite(guest, change), ({ message }) =>
+    tell(`spec.template.overrides is not in effect; correct it: ${message}`.slice(0, MESSAGE_LENGTH), {
+      ...{ regarding: guest, type: "Warning", reason: "OverridesRefused", action: "Override" },
+    }),
+  );
+}
+
+function specWrite({ metadata }: Guest, spec: object): Write {
+  const { uid, resourceVersion } = metadata;
+  return patch(GUESTS, metadata, { metadata: { uid, resourceVersion }, spec }, MANAGERS.templates);
+}
+
+function statusWrite(template: GuestTemplate, all: readonly Guest[], cluster: Cluster | undefined, wall: string): Work {
+  const { metadata, spec } = template;
+  const { generation = 0 } = metadata;
+  const lacking = spec.volumes?.find(
+    ({ storageName }) => !cluster?.spec.storages?.some(({ name }) => name === storageName),
+  );
+  const ready =
+    lacking === undefined
+      ? ({ status: "True", reason: "Available", message: "guests can name it in spec.template" } as const)
+      : ({
+          status: "False",
+          reason: "StorageMissing",
+          message: `the Cluster has no storage "${lacking.storageName}"; add it, or correct volume "${lacking.name}"`,
+        } as const);
+  const status = {
+    observedGeneration: generation,
+    guests: all.filter((guest) => guest.spec.template?.name === metadata.name && !awaitsTemplate(guest)).length,
+    conditions: conditionsOf([{ type: "Ready", ...ready }], template.status?.conditions, generation, wall),
+  };
+  if (!ownStatusDiffers(template.status, status, ["observedGeneration", "guests"], ["Ready"])) return NOTHING;
+  return applyStatus(GUEST_TEMPLATES, { metadata: identityOf(template), status }, MANAGERS.templates);
+}

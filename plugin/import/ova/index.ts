@@ -1,0 +1,98 @@
+/** An OVA as GuestImages and a GuestTemplate. */
+import { isDeepStrictEqual } from "node:util";
+import { GUEST_TEMPLATES, type GuestTemplate } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { findCluster } from "../../cluster-view.ts";
+import type { Place } from "../../console/index.ts";
+import { usageError } from "../../failures.ts";
+import { hashesOf, sendImage, type Upload } from "../../images/upload.ts";
+import type { Printer } from "../../printer.ts";
+import { type Imported, type Manifest, Notices, objectOf } from "../manifests.ts";
+import { applianceOf } from "./ovf.ts";
+import { readArchive } from "./tar.ts";
+
+export interface OvaOptions {
+  readonly name?: string;
+  readonly storage?: string;
+  readonly bridge: string;
+  readonly node?: readonly string[];
+}
+
+interface Ova extends Imported {
+  readonly template: Manifest;
+  readonly uploads: readonly Upload[];
+}
+
+/** Reads all disks once, and checks them against the archive's checksums. @throws QuorateError InvalidFile */
+export async function readOva(file: string, options: OvaOptions, printer: Printer): Promise<Ova> {
+  const { members, texts } = await readArchive(file);
+  const textOf = (ending: string) => [...texts].find(([name]) => name.toLowerCase().endsWith(ending));
+  const [descriptor, text] = textOf(".ovf") ?? [];
+  if (descriptor === undefined || text === undefined)
+    throw new QuorateError("InvalidFile", `${file} has no .ovf file; give an OVA`);
+  const notices = new Notices();
+  const { template, images } = applianceOf(
+    descriptor,
+    text,
+    { ...options, storage: options.storage ?? "guests" },
+    notices,
+  );
+  const sums = [...(textOf(".mf")?.[1] ?? "").matchAll(/^SHA(1|256|512) ?\((.+)\) ?= ?([0-9a-f]+) *$/gim)];
+  const uploads: Upload[] = [];
+  for (const [name, href] of images) {
+    // A descriptor may name a URL or a path. Only what is in the archive is read.
+    const [path, member] = [...members].find(([each]) => [each, encodeURI(each)].includes(href)) ?? [];
+    if (!member?.bytes)
+      throw new QuorateError("InvalidFile", `${file} lacks ${href}, which ${descriptor} names; get it again`);
+    const [, bits, , expected] = sums.find(([, , of]) => of === path) ?? [];
+    const upload = { file, name, ...member };
+    const [sha256, other = sha256] = await hashesOf(
+      upload,
+      bits === undefined || bits === "256" ? ["sha256"] : ["sha256", `sha${bits}`],
+      printer,
+    );
+    if (expected !== undefined && expected.toLowerCase() !== other)
+      throw new QuorateError(
+        "InvalidFile",
+        `${path} in ${file} does not have the checksum that the archive lists; get it again`,
+      );
+    uploads.push({ ...upload, digest: `sha256:${sha256}` });
+  }
+  const manifests = [...uploads.map(({ name, digest }) => ({ kind: "GuestImage", name, spec: { digest } })), template];
+  const storage =
+    options.storage === undefined ? ['The volumes are on the storage "guests"; name yours with --storage.'] : [];
+  return { manifests, template, uploads, notices: [...notices.lines(), ...storage] };
+}
+
+/** The template comes last, so one that exists has its images. It can be repeated. @returns the notices */
+export async function createOva(
+  place: Place,
+  file: string,
+  options: OvaOptions,
+  printer: Printer,
+): Promise<readonly string[]> {
+  const { client, namespace } = place;
+  const storages = ((await findCluster(client, namespace)).spec.storages ?? []).map(({ name }) => name);
+  const { storage = storages[0] } = options;
+  if (storage === undefined || !storages.includes(storage))
+    throw usageError(
+      `the Cluster has no storage${storage ? ` "${storage}"` : ""}; give --storage with one of its spec.storages`,
+    );
+  const { template, uploads, notices } = await readOva(file, { ...options, storage }, printer);
+  const [{ name }, object] = [template, objectOf(template, namespace) as GuestTemplate];
+  const present = await client.get(GUEST_TEMPLATES, { namespace, name });
+  if (present !== undefined && !isDeepStrictEqual(present.spec, object.spec))
+    throw new QuorateError(
+      "NameTaken",
+      `GuestTemplate "${name}" exists with another spec; give another --name, or delete it first`,
+    );
+  const create = (dryRun: boolean) =>
+    present ?? client.create(GUEST_TEMPLATES, object, { fieldManager: "kubectl-quorate", dryRun });
+  await create(true);
+  for (const upload of uploads) await sendImage(place, upload, options.node, printer);
+  await create(false);
+  printer.line(
+    `GuestTemplate ${name} ${present === undefined ? "created" : "exists already"}; a Guest uses it with spec.template: {name: ${name}}`,
+  );
+  return notices;
+}

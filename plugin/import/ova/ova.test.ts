@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdtempSync, rmSync, truncateSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, it } from "node:test";
+import { validate } from "../../../crds/testing/validate.ts";
+import { LONG } from "../../../lib/testing/long.ts";
+import { fc } from "../../../lib/testing/properties.ts";
+import { Notices, objectOf } from "../manifests.ts";
+import { DESCRIPTOR, packOva } from "../testing/ova.ts";
+import { damaged } from "../testing/trees.ts";
+import { readOva } from "./index.ts";
+import { applianceOf } from "./ovf.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "ova-"));
+after(() => rmSync(folder, { recursive: true }));
+const disk = Buffer.alloc(5001, "disk");
+const options = { storage: "tank", bridge: "br1" };
+const read = (file) => readOva(file, options, { line() {}, progress() {} });
+
+it("an appliance becomes an image and a template, from any tar and any line end", async () => {
+  const descriptor = `\ufeff${DESCRIPTOR.replaceAll("\n", "\r\n")}`;
+  for (const how of [{}, { format: "pax", descriptor }, { format: "gnu" }]) {
+    const { manifests, notices } = await read(packOva(folder, disk, how));
+    const [image, template] = manifests.map((manifest) => objectOf(manifest));
+    assert.deepEqual(
+      [image.metadata.name, image.spec.digest],
+      ["mail-gateway-disk-0", `sha256:${createHash("sha256").update(disk).digest("hex")}`],
+    );
+    assert.deepEqual(
+      [template.metadata, template.spec],
+      [
+        { name: "mail-gateway", annotations: { "quorate.dev/notes": "Filters & forwards" } },
+        {
+          resources: { cpu: 2, memory: "2Gi" },
+          volumes: [
+            { name: "disk-0", storageName: "tank", size: "16Mi", bus: "SATA", image: "mail-gateway-disk-0" },
+            { name: "disk-1", storageName: "tank", size: "2Gi", bus: "SATA" },
+          ],
+          machine: { firmware: "UEFI", networks: [{ name: "net0", bridge: "br1", model: "E1000e" }] },
+        },
+      ],
+    );
+    assert.match(notices.join("\n"), /^a.ovf:20: .*no OVF properties.*^a.ovf:29: the device "Sound card"/ms);
+  }
+});
+
+it("a damaged archive is refused, and no file outside of it is read", async () => {
+  await assert.rejects(read(packOva(folder, disk, { listed: Buffer.from("other") })), /does not have the checksum/);
+  const descriptor = DESCRIPTOR.replace("Mail%20Gateway-disk1.vmdk", join(folder, "a.mf"));
+  await assert.rejects(read(packOva(folder, disk, { descriptor })), /lacks .*a.mf/);
+  await assert.rejects(read(packOva(folder, disk, { descriptor: " ".repeat(2 ** 20 + 1) })), /may have 1 MiB/);
+  const file = packOva(folder, disk);
+  truncateSync(file, 7000);
+  await assert.rejects(read(file), /ends within Mail Gateway-disk1.vmdk/);
+  await assert.rejects(read(join(folder, "a.ovf")), /is no tar archive/);
+});
+
+it("a damaged descriptor gives a valid template, or is refused", () => {
+  const holds = (text) => {
+    try {
+      assert.deepEqual(
+        validate("GuestTemplate", objectOf(applianceOf("a.ovf", text, options, new Notices()).template)),
+        [],
+      );
+    } catch (error) {
+      if (error.reason !== "InvalidFile") throw error;
+    }
+  };
+  fc.assert(fc.property(damaged(DESCRIPTOR, /(?:<\/?[\w:]+|\s+[\w:]+="|"|\s*\/?>\s*)+/), holds), {
+    numRuns: LONG ? 5000 : 30,
+  });
+});

@@ -1,0 +1,199 @@
+/** The descriptor of an appliance (OVF 1 and 2) as the spec of a GuestTemplate. Pure. */
+import { QuorateError } from "../../../lib/errors.ts";
+import {
+  MAX_BYTES,
+  MAX_CD_DRIVES,
+  MAX_CPUS,
+  MAX_GUEST_NAME,
+  MAX_NETWORKS,
+  MAX_VOLUMES,
+  MIN_MEMORY_BYTES,
+} from "../machines.ts";
+import { type Manifest, type Notices, quantityOf, quoted } from "../manifests.ts";
+import { labelOf } from "../names.ts";
+import { type Element, parseXml } from "../xml.ts";
+
+/** ResourceType of CIM_ResourceAllocationSettingData. */
+const TYPE = { cpu: "3", memory: "4", scsi: "6", network: "10", disk: "17" };
+const CD_TYPES = ["15", "16"];
+/** Controllers, floppy drives and screens: a machine has its own, or needs none. */
+const WITHOUT_COUNTERPART = ["5", TYPE.scsi, "14", "20", "23", "24"];
+
+export interface OvfOptions {
+  readonly name?: string | undefined;
+  readonly storage: string;
+  readonly bridge: string;
+}
+
+export interface Appliance {
+  readonly template: Manifest;
+  /** The names of the files in the archive, by the names of their GuestImages. */
+  readonly images: ReadonlyMap<string, string>;
+}
+
+/** @throws QuorateError InvalidFile */
+export function applianceOf(file: string, text: string, options: OvfOptions, notices: Notices): Appliance {
+  const envelope = parseXml(file, text, "Envelope", "export the appliance again");
+  const system = envelope.one("VirtualSystem");
+  const hardware = system?.one("VirtualHardwareSection");
+  if (system === undefined || hardware === undefined)
+    throw refusal(envelope, "it does not describe one machine; export each machine on its own");
+  const name =
+    options.name ?? (labelOf(system.one("Name")?.text || (system.attributes.id ?? ""), MAX_GUEST_NAME) || "appliance");
+  const items = itemsOf(envelope, hardware);
+  const ofType = (...types: string[]) => items.filter((item) => types.includes(value(item, "ResourceType")));
+  const images = new Map<string, string>();
+  const imageOf = (item: Element, id: string | undefined, suffix: string) => {
+    const { href, chunkSize } =
+      envelope
+        .one("References")
+        ?.all("File")
+        .find(({ attributes }) => attributes.id === id)?.attributes ?? {};
+    if (href === undefined || chunkSize !== undefined)
+      throw refusal(item, "its file is not listed, or is split; export the appliance again with whole files");
+    images.set(`${name}-${suffix}`, href);
+    return `${name}-${suffix}`;
+  };
+  const volumes = ofType(TYPE.disk).map((item, index) => {
+    const disk = envelope
+      .one("DiskSection")
+      ?.all("Disk")
+      .find(({ attributes }) => attributes.diskId === referenceOf(item));
+    const { capacity, capacityAllocationUnits: unit = "byte", fileRef, parentRef } = disk?.attributes ?? {};
+    const bytes = Number(capacity) * bytesIn(unit);
+    if (!(bytes > 0 && bytes <= MAX_BYTES) || parentRef !== undefined)
+      throw refusal(
+        disk ?? item,
+        "the disk has no fixed capacity, or is a difference to another; export the appliance again without snapshots",
+      );
+    const controller = items.find((each) => value(each, "InstanceID") === value(item, "Parent"));
+    const image = fileRef === undefined ? undefined : imageOf(item, fileRef, `disk-${index}`);
+    return {
+      name: `disk-${index}`,
+      storageName: options.storage,
+      size: quantityOf(bytes),
+      bus: busOf(controller, notices),
+      image,
+    };
+  });
+  if (volumes.length === 0 || volumes.length > MAX_VOLUMES)
+    throw refusal(hardware, `it has ${volumes.length} disks, and needs 1 to ${MAX_VOLUMES}`);
+  const cds = ofType(...CD_TYPES).filter((item) => value(item, "HostResource").includes("/file/"));
+  const cards = ofType(TYPE.network);
+  const known = [...Object.values(TYPE), ...CD_TYPES, ...WITHOUT_COUNTERPART];
+  for (const item of [
+    ...items.filter((each) => !known.includes(value(each, "ResourceType"))),
+    ...cds.splice(MAX_CD_DRIVES),
+    ...cards.splice(MAX_NETWORKS),
+  ])
+    notices.add(
+      item.place,
+      `the device ${quoted(value(item, "ElementName") || value(item, "Caption"))} is left out; check that the machine can do without it`,
+    );
+  const machine = {
+    ...systemOf(system, hardware, notices),
+    networks: cards.map((card, index) => ({
+      name: `net${index}`,
+      bridge: options.bridge,
+      model: modelOf(card, options.bridge, notices),
+    })),
+    cdDrives: cds.map((item, index) => ({
+      name: `cd-${index}`,
+      image: imageOf(item, referenceOf(item), `cd-${index}`),
+    })),
+  };
+  const resources = resourcesOf(ofType(TYPE.cpu)[0], ofType(TYPE.memory)[0]);
+  const notes = notices.notes(system.place, system.one("AnnotationSection")?.one("Annotation")?.text);
+  return { template: { kind: "GuestTemplate", name, notes, spec: { resources, volumes, machine } }, images };
+}
+
+function refusal({ place }: Element, problem: string): QuorateError {
+  return new QuorateError("InvalidFile", `${place.file}:${place.line}: ${problem}`);
+}
+
+function value(item: Element | undefined, name: string): string {
+  return item?.one(name)?.text ?? "";
+}
+
+/** `ovf:/disk/ID` or `/file/ID`. */
+function referenceOf(item: Element): string | undefined {
+  return value(item, "HostResource").split("/").at(-1);
+}
+
+/** Those of the default size, where the appliance comes in several. */
+function itemsOf(envelope: Element, hardware: Element): Element[] {
+  const sizes = envelope.one("DeploymentOptionSection")?.all("Configuration") ?? [];
+  const { id = "" } = (sizes.find(({ attributes }) => attributes.default === "true") ?? sizes[0])?.attributes ?? {};
+  const items = hardware
+    .all("Item", "StorageItem", "EthernetPortItem")
+    .filter(
+      ({ attributes: { configuration, bound = "normal" } }) =>
+        bound === "normal" && (configuration?.split(" ").includes(id) ?? true),
+    );
+  // A later item of one id takes the place of an earlier one.
+  return [...new Map(items.map((item) => [value(item, "InstanceID") || item, item])).values()];
+}
+
+/** `byte * 2^20`, or `MegaBytes` as VirtualBox writes it. NaN for anything else. */
+function bytesIn(unit: string): number {
+  const [isByte, base = 1, power = 1] = /^bytes?(?:\*(2|10)\^([0-9]+))?$/i.exec(unit.replaceAll(" ", "")) ?? [];
+  if (isByte !== undefined) return Number(base) ** Number(power);
+  return 1024 ** (["kilobytes", "megabytes", "gigabytes"].indexOf(unit.toLowerCase()) + 1 || Number.NaN);
+}
+
+function resourcesOf(cpus: Element | undefined, memory: Element | undefined): object {
+  const cpu = Number(value(cpus, "VirtualQuantity") || 1);
+  const bytes =
+    Number(value(memory, "VirtualQuantity") || 512) * bytesIn(value(memory, "AllocationUnits") || "megabytes");
+  if (cpus !== undefined && !(Number.isInteger(cpu) && cpu >= 1 && cpu <= MAX_CPUS))
+    throw refusal(cpus, `not a number of CPUs from 1 to ${MAX_CPUS}; export the appliance again`);
+  if (memory !== undefined && !(bytes >= MIN_MEMORY_BYTES && bytes <= MAX_BYTES))
+    throw refusal(memory, "not an amount of memory of at least 16 MiB; export the appliance again");
+  return { cpu, memory: quantityOf(bytes) };
+}
+
+/** An appliance may have no virtio drivers, and nearly every system has one for SATA. */
+function busOf(controller: Element | undefined, notices: Notices): string {
+  const kind = value(controller, "ResourceSubType");
+  if (/virtio/i.test(kind)) return "SCSI";
+  if (controller !== undefined && !/ahci/i.test(kind))
+    notices.add(
+      controller.place,
+      "the disks of this controller move to SATA; set their bus to VirtIO if the system has that driver, as cloud images do",
+    );
+  return "SATA";
+}
+
+function modelOf(card: Element, bridge: string, notices: Notices): string | undefined {
+  const isVirtio = /virtio/i.test(value(card, "ResourceSubType"));
+  notices.add(
+    card.place,
+    `the card on ${quoted(value(card, "Connection"))} is ${isVirtio ? "" : "an E1000e, "}plugged into ${bridge}; check that in machine.networks`,
+  );
+  return isVirtio ? undefined : "E1000e";
+}
+
+/** Firmware is no part of the standard. VMware has it as a setting, and VirtualBox in a section of its own. */
+function systemOf(system: Element, hardware: Element, notices: Notices): object {
+  const setting = (key: string) =>
+    hardware.all("Config").find(({ attributes }) => attributes.key === key)?.attributes.value;
+  const ofVirtualBox = system.one("Machine")?.one("Hardware")?.of("Firmware").type ?? "";
+  const isUefi = setting("firmware") === "efi" || ofVirtualBox.startsWith("EFI");
+  const os = system.one("OperatingSystemSection");
+  const isWindows = /^win|windows/i.test(
+    `${os?.attributes.osType ?? ""} ${value(os, "Description")} ${value(os, "OSType")}`,
+  );
+  const [property] = system.all("ProductSection").flatMap((section) => section.all("Property"));
+  if (property !== undefined)
+    notices.add(
+      property.place,
+      "a machine gets no OVF properties; configure it on its console, or add machine.cloudInit if it runs cloud-init",
+    );
+  for (const { place } of system.all("EulaSection"))
+    notices.add(place, "the appliance has a licence agreement; read it before you use the template");
+  return {
+    operatingSystem: isWindows ? "Windows" : undefined,
+    firmware: isUefi ? "UEFI" : undefined,
+    secureBoot: isUefi && setting("bootOptions.efiSecureBootEnabled") === "true" ? "Enabled" : undefined,
+  };
+}
