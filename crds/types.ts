@@ -1524,6 +1524,10 @@ export interface FoundGuest {
    */
   vmid?: number;
   /**
+   * The name and the spec of the GuestTemplate that it was made from, as JSON.
+   */
+  template?: string;
+  /**
    * Uids of the Guest objects it ran here for.
    */
   uids?: string[];
@@ -2005,7 +2009,7 @@ export interface Guest {
   apiVersion: "quorate.dev/v1alpha1";
   kind: "Guest";
   /**
-   * What the guest is. Exactly one of machine, container and service is given.
+   * What the guest is. Exactly one of machine, container and service is given, or else a template.
    */
   spec: GuestSpec;
   /**
@@ -2016,7 +2020,7 @@ export interface Guest {
 }
 
 /**
- * What the guest is. Exactly one of machine, container and service is given.
+ * What the guest is. Exactly one of machine, container and service is given, or else a template.
  */
 export interface GuestSpec {
   /**
@@ -2035,6 +2039,11 @@ export interface GuestSpec {
    * it while it runs. Default: none, which is Manual, except that maintenance leaves it where it is.
    */
   runStrategy?: RunStrategy;
+  /**
+   * A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them
+   * into this spec. Default: none.
+   */
+  template?: GuestTemplateUse;
   /**
    * Where a new guest gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
    * Without effect once the guest has run. Default: none.
@@ -2089,6 +2098,381 @@ export interface GuestSpec {
  */
 export type RunStrategy = "Always" | "Halted" | "Manual";
 export const RunStrategy = ["Always", "Halted", "Manual"] as const;
+
+/**
+ * A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them
+ * into this spec. Default: none.
+ */
+export interface GuestTemplateUse {
+  /**
+   * Name of the GuestTemplate. Cannot change once the guest has taken it.
+   */
+  name: string;
+  /**
+   * The template's spec when the guest was made. Written by the controllers.
+   */
+  takenSpec?: {};
+  /**
+   * What differs from the template. Volumes, networks and CD drives are matched by name, and those of other names are
+   * added. A later change is written into the spec too. Default: nothing.
+   */
+  overrides?: GuestOverrides;
+}
+
+/**
+ * What differs from the template. Volumes, networks and CD drives are matched by name, and those of other names are
+ * added. A later change is written into the spec too. Default: nothing.
+ */
+export interface GuestOverrides {
+  /**
+   * As spec.resources. Default: the template's.
+   */
+  resources?: OverrideResources;
+  /**
+   * As spec.volumes. Default: the template's.
+   */
+  volumes?: OverrideVolume[];
+  /**
+   * As spec.machine. Default: the template's.
+   */
+  machine?: OverrideMachine;
+  /**
+   * As spec.readinessProbe. Default: the template's.
+   */
+  readinessProbe?: OverrideReadinessProbe;
+}
+
+/**
+ * As spec.resources. Default: the template's.
+ */
+export interface OverrideResources {
+  /**
+   * As spec.resources.cpu. Default: the template's.
+   */
+  cpu?: number;
+  /**
+   * As spec.resources.memory. Default: the template's.
+   */
+  memory?: string;
+}
+
+/**
+ * As spec.volumes[]. Default: the template's.
+ */
+export interface OverrideVolume {
+  /**
+   * As spec.volumes[].name. Default: the template's.
+   */
+  name: string;
+  /**
+   * As spec.volumes[].storageName. Default: the template's.
+   */
+  storageName?: string;
+  /**
+   * As spec.volumes[].size. Default: the template's.
+   */
+  size?: string;
+  /**
+   * As spec.volumes[].image. Default: the template's.
+   */
+  image?: string;
+  /**
+   * As spec.volumes[].bootOrder. Default: the template's.
+   */
+  bootOrder?: number;
+  /**
+   * As spec.volumes[].bus. Default: the template's.
+   */
+  bus?: DiskBus;
+  /**
+   * As spec.volumes[].replicate. Default: the template's.
+   */
+  replicate?: boolean;
+  /**
+   * As spec.volumes[].ifMissing. Default: the template's.
+   */
+  ifMissing?: IfVolumeMissing;
+}
+
+/**
+ * As spec.volumes[].bus. Default: the template's.
+ */
+export type DiskBus = "VirtIO" | "SCSI" | "SATA";
+export const DiskBus = ["VirtIO", "SCSI", "SATA"] as const;
+
+/**
+ * As spec.volumes[].ifMissing. Default: the template's.
+ */
+export type IfVolumeMissing = "Fail" | "CreateEmpty";
+export const IfVolumeMissing = ["Fail", "CreateEmpty"] as const;
+
+/**
+ * As spec.machine. Default: the template's.
+ */
+export interface OverrideMachine {
+  /**
+   * As spec.machine.image. Default: the template's.
+   */
+  image?: string;
+  /**
+   * As spec.machine.kernel. Default: the template's.
+   */
+  kernel?: string;
+  /**
+   * As spec.machine.initrd. Default: the template's.
+   */
+  initrd?: string;
+  /**
+   * As spec.machine.commandLine. Default: the template's.
+   */
+  commandLine?: string;
+  /**
+   * As spec.machine.networks. Default: the template's.
+   */
+  networks?: OverrideNetwork[];
+  /**
+   * As spec.machine.firmware. Default: the template's.
+   */
+  firmware?: MachineFirmware;
+  /**
+   * As spec.machine.secureBoot. Default: the template's.
+   */
+  secureBoot?: SecureBootSetting;
+  /**
+   * As spec.machine.tpm. Default: the template's.
+   */
+  tpm?: TPMSetting;
+  /**
+   * As spec.machine.stateGeneration. Default: the template's.
+   */
+  stateGeneration?: number;
+  /**
+   * As spec.machine.operatingSystem. Default: the template's.
+   */
+  operatingSystem?: MachineOperatingSystem;
+  /**
+   * As spec.machine.cpuModel. Default: the template's.
+   */
+  cpuModel?: string;
+  /**
+   * As spec.machine.machineType. Default: the template's.
+   */
+  machineType?: string;
+  /**
+   * As spec.machine.uuid. Default: the template's.
+   */
+  uuid?: string;
+  /**
+   * As spec.machine.cdDrives. Default: the template's.
+   */
+  cdDrives?: OverrideCDDrive[];
+  /**
+   * As spec.machine.cloudInit. Default: the template's.
+   */
+  cloudInit?: OverrideCloudInit;
+  /**
+   * As spec.machine.freezeTimeoutSeconds. Default: the template's.
+   */
+  freezeTimeoutSeconds?: number;
+  /**
+   * As spec.machine.agent. Default: the template's.
+   */
+  agent?: "Enabled" | "Disabled";
+}
+
+/**
+ * As spec.machine.networks[]. Default: the template's.
+ */
+export interface OverrideNetwork {
+  /**
+   * As spec.machine.networks[].name. Default: the template's.
+   */
+  name: string;
+  /**
+   * As spec.machine.networks[].bridge. Default: the template's.
+   */
+  bridge?: string;
+  /**
+   * As spec.machine.networks[].macAddress. Default: the template's.
+   */
+  macAddress?: string;
+  /**
+   * As spec.machine.networks[].model. Default: the template's.
+   */
+  model?: NetworkCardModel;
+  /**
+   * As spec.machine.networks[].vlan. Default: the template's.
+   */
+  vlan?: number;
+  /**
+   * As spec.machine.networks[].address. Default: the template's.
+   */
+  address?: string;
+  /**
+   * As spec.machine.networks[].gateway. Default: the template's.
+   */
+  gateway?: string;
+}
+
+/**
+ * As spec.machine.networks[].model. Default: the template's.
+ */
+export type NetworkCardModel = "VirtIO" | "E1000e";
+export const NetworkCardModel = ["VirtIO", "E1000e"] as const;
+
+/**
+ * As spec.machine.firmware. Default: the template's.
+ */
+export type MachineFirmware = "BIOS" | "UEFI";
+export const MachineFirmware = ["BIOS", "UEFI"] as const;
+
+/**
+ * As spec.machine.secureBoot. Default: the template's.
+ */
+export type SecureBootSetting = "Enabled" | "Disabled";
+export const SecureBootSetting = ["Enabled", "Disabled"] as const;
+
+/**
+ * As spec.machine.tpm. Default: the template's.
+ */
+export type TPMSetting = "Enabled" | "Disabled";
+export const TPMSetting = ["Enabled", "Disabled"] as const;
+
+/**
+ * As spec.machine.operatingSystem. Default: the template's.
+ */
+export type MachineOperatingSystem = "Linux" | "Windows";
+export const MachineOperatingSystem = ["Linux", "Windows"] as const;
+
+/**
+ * As spec.machine.cdDrives[]. Default: the template's.
+ */
+export interface OverrideCDDrive {
+  /**
+   * As spec.machine.cdDrives[].name. Default: the template's.
+   */
+  name: string;
+  /**
+   * As spec.machine.cdDrives[].image. Default: the template's.
+   */
+  image?: string;
+  /**
+   * As spec.machine.cdDrives[].bootOrder. Default: the template's.
+   */
+  bootOrder?: number;
+}
+
+/**
+ * As spec.machine.cloudInit. Default: the template's.
+ */
+export interface OverrideCloudInit {
+  /**
+   * As spec.machine.cloudInit.user. Default: the template's.
+   */
+  user?: string;
+  /**
+   * As spec.machine.cloudInit.sshKeys. Default: the template's.
+   */
+  sshKeys?: string[];
+  /**
+   * As spec.machine.cloudInit.nameservers. Default: the template's.
+   */
+  nameservers?: string[];
+  /**
+   * As spec.machine.cloudInit.password. Default: the template's.
+   */
+  password?: OverrideSecretKey;
+  /**
+   * As spec.machine.cloudInit.userData. Default: the template's.
+   */
+  userData?: OverrideUserData;
+  /**
+   * As spec.machine.cloudInit.networkData. Default: the template's.
+   */
+  networkData?: OverrideNetworkData;
+}
+
+/**
+ * As spec.machine.cloudInit.password. Default: the template's.
+ */
+export interface OverrideSecretKey {
+  /**
+   * As spec.machine.cloudInit.password.secretName. Default: the template's.
+   */
+  secretName: string;
+  /**
+   * As spec.machine.cloudInit.password.key. Default: the template's.
+   */
+  key: string;
+}
+
+/**
+ * As spec.machine.cloudInit.userData. Default: the template's.
+ */
+export interface OverrideUserData {
+  /**
+   * As spec.machine.cloudInit.userData.secretName. Default: the template's.
+   */
+  secretName?: string;
+  /**
+   * As spec.machine.cloudInit.userData.configMapName. Default: the template's.
+   */
+  configMapName?: string;
+  /**
+   * As spec.machine.cloudInit.userData.key. Default: the template's.
+   */
+  key: string;
+}
+
+/**
+ * As spec.machine.cloudInit.networkData. Default: the template's.
+ */
+export interface OverrideNetworkData {
+  /**
+   * As spec.machine.cloudInit.networkData.secretName. Default: the template's.
+   */
+  secretName?: string;
+  /**
+   * As spec.machine.cloudInit.networkData.configMapName. Default: the template's.
+   */
+  configMapName?: string;
+  /**
+   * As spec.machine.cloudInit.networkData.key. Default: the template's.
+   */
+  key: string;
+}
+
+/**
+ * As spec.readinessProbe. Default: the template's.
+ */
+export interface OverrideReadinessProbe {
+  /**
+   * As spec.readinessProbe.type. Default: the template's.
+   */
+  type?: GuestProbeType;
+  /**
+   * As spec.readinessProbe.port. Default: the template's.
+   */
+  port?: number;
+  /**
+   * As spec.readinessProbe.address. Default: the template's.
+   */
+  address?: string;
+  /**
+   * As spec.readinessProbe.periodSeconds. Default: the template's.
+   */
+  periodSeconds?: number;
+  /**
+   * As spec.readinessProbe.failureThreshold. Default: the template's.
+   */
+  failureThreshold?: number;
+}
+
+/**
+ * As spec.readinessProbe.type. Default: the template's.
+ */
+export type GuestProbeType = "TCP" | "GuestAgent";
+export const GuestProbeType = ["TCP", "GuestAgent"] as const;
 
 /**
  * Where a new guest gets its first disks from, in place of machine.image. Volumes that the source lacks start empty.
@@ -2161,12 +2545,6 @@ export interface GuestReadinessProbe {
 }
 
 /**
- * TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers.
- */
-export type GuestProbeType = "TCP" | "GuestAgent";
-export const GuestProbeType = ["TCP", "GuestAgent"] as const;
-
-/**
  * CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.
  */
 export interface GuestResources {
@@ -2223,20 +2601,6 @@ export interface GuestVolume {
    */
   ifMissing?: IfVolumeMissing;
 }
-
-/**
- * How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default
- * VirtIO. A change takes effect at the next start.
- */
-export type DiskBus = "VirtIO" | "SCSI" | "SATA";
-export const DiskBus = ["VirtIO", "SCSI", "SATA"] as const;
-
-/**
- * What happens on a node that lacks the volume's newest data. Fail: the guest does not start there. CreateEmpty: it
- * starts with an empty disk, which suits swap and caches with replicate: false. Default Fail.
- */
-export type IfVolumeMissing = "Fail" | "CreateEmpty";
-export const IfVolumeMissing = ["Fail", "CreateEmpty"] as const;
 
 /**
  * A virtual machine.
@@ -2375,38 +2739,6 @@ export interface GuestNetwork {
    */
   gateway?: string;
 }
-
-/**
- * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
- */
-export type NetworkCardModel = "VirtIO" | "E1000e";
-export const NetworkCardModel = ["VirtIO", "E1000e"] as const;
-
-/**
- * With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
- */
-export type MachineFirmware = "BIOS" | "UEFI";
-export const MachineFirmware = ["BIOS", "UEFI"] as const;
-
-/**
- * Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has
- * its own UEFI variables. Default Disabled.
- */
-export type SecureBootSetting = "Enabled" | "Disabled";
-export const SecureBootSetting = ["Enabled", "Disabled"] as const;
-
-/**
- * A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default
- * Disabled.
- */
-export type TPMSetting = "Enabled" | "Disabled";
-export const TPMSetting = ["Enabled", "Disabled"] as const;
-
-/**
- * Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
- */
-export type MachineOperatingSystem = "Linux" | "Windows";
-export const MachineOperatingSystem = ["Linux", "Windows"] as const;
 
 /**
  * One CD drive.
@@ -3067,6 +3399,354 @@ export interface GuestImageNode {
  */
 export type GuestImageState = "Pending" | "Downloading" | "Converting" | "Ready" | "Failed";
 export const GuestImageState = ["Pending", "Downloading", "Converting", "Ready", "Failed"] as const;
+
+/**
+ * What several machines have in common. A Guest names it in spec.template, and takes it once, when it is made. To edit
+ * or delete a template changes no guest.
+ */
+export interface GuestTemplate {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "GuestTemplate";
+  /**
+   * These fields of a Guest, without what only one guest can have, such as an address.
+   */
+  spec: GuestTemplateSpec;
+  /**
+   * Written by the templates controller.
+   */
+  status?: GuestTemplateStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * These fields of a Guest, without what only one guest can have, such as an address.
+ */
+export interface GuestTemplateSpec {
+  /**
+   * CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.
+   */
+  resources?: TemplateResources;
+  /**
+   * Disks of the guest. A machine boots from the first one, or as bootOrder says. Default: none.
+   */
+  volumes?: TemplateVolume[];
+  /**
+   * A virtual machine.
+   */
+  machine?: TemplateMachine;
+  /**
+   * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
+   * the guest. Default: none, a guest that runs is Ready.
+   */
+  readinessProbe?: TemplateReadinessProbe;
+}
+
+/**
+ * CPUs and memory. Default: 1 CPU, 512Mi. A change takes effect at its next start.
+ */
+export interface TemplateResources {
+  /**
+   * CPUs. Default 1. With 0 a container or service has no limit and counts as all CPUs of its node.
+   */
+  cpu?: number;
+  /**
+   * Memory with its unit, for example 2Gi. Default 512Mi.
+   */
+  memory?: string;
+}
+
+/**
+ * One disk.
+ */
+export interface TemplateVolume {
+  /**
+   * Name of the volume; with the vmid it names the dataset (vm-<vmid>-<name>).
+   */
+  name: string;
+  /**
+   * Name of a storage in Cluster.spec.storages. Cannot change.
+   */
+  storageName: string;
+  /**
+   * Size with its unit, for example 8Gi. It cannot shrink. Raise it to grow the volume, also while the guest runs.
+   */
+  size: string;
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host. It becomes the content of the new volume,
+   * and is not read again. Default: machine.image for the volume to boot from; others start empty.
+   */
+  image?: string;
+  /**
+   * Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those
+   * without it are not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at
+   * the next start.
+   */
+  bootOrder?: number;
+  /**
+   * How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default
+   * VirtIO. A change takes effect at the next start.
+   */
+  bus?: DiskBus;
+  /**
+   * Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory,
+   * which is never replicated.
+   */
+  replicate?: boolean;
+  /**
+   * What happens on a node that lacks the volume's newest data. Fail: the guest does not start there. CreateEmpty: it
+   * starts with an empty disk, which suits swap and caches with replicate: false. Default Fail.
+   */
+  ifMissing?: IfVolumeMissing;
+}
+
+/**
+ * A virtual machine.
+ */
+export interface TemplateMachine {
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host (/var/lib/quorate/images), never a path. It
+   * becomes the content of the volume that the machine boots from (see bootOrder), for example debian-12. Not read again
+   * after that. Default: none, the volume starts empty.
+   */
+  image?: string;
+  /**
+   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Kernel to boot directly.
+   * Default: none, the machine boots from its first volume.
+   */
+  kernel?: string;
+  /**
+   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Initial ramdisk for the
+   * kernel. Default: none.
+   */
+  initrd?: string;
+  /**
+   * Command line for the kernel. Default: console=ttyS0.
+   */
+  commandLine?: string;
+  /**
+   * Network interfaces. Default: none.
+   */
+  networks?: TemplateNetwork[];
+  /**
+   * With UEFI, the variables are a small volume beside the first one, and are replicated with it. Default BIOS.
+   */
+  firmware?: MachineFirmware;
+  /**
+   * Whether UEFI boots only what is signed with the keys of Microsoft or of the host's distribution. Each setting has
+   * its own UEFI variables. Default Disabled.
+   */
+  secureBoot?: SecureBootSetting;
+  /**
+   * A TPM 2.0, run by swtpm. Its state is a small volume beside the first one, and is replicated with it. Default
+   * Disabled.
+   */
+  tpm?: TPMSetting;
+  /**
+   * Windows adds Hyper-V enlightenments, a clock in the host's local time, and a tablet as pointer. Default Linux.
+   */
+  operatingSystem?: MachineOperatingSystem;
+  /**
+   * A CPU model of QEMU, as in ClusterNode.status.machines.cpuModels, or host. Default: the one in status.hardware,
+   * which for a new guest is the best that all nodes share.
+   */
+  cpuModel?: string;
+  /**
+   * A version of the q35 machine, as in ClusterNode.status.machines.machineTypes. Default: the one in status.hardware,
+   * which for a new guest is the newest that all nodes share.
+   */
+  machineType?: string;
+  /**
+   * CD drives, each with an image in it. Default: none.
+   */
+  cdDrives?: TemplateCDDrive[];
+  /**
+   * Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole
+   * life. Addresses are set in networks. Default: no seed.
+   */
+  cloudInit?: TemplateCloudInit;
+  /**
+   * How long the guest agent may take to freeze the file systems for a snapshot. Windows and databases need more than
+   * the default, 1.
+   */
+  freezeTimeoutSeconds?: number;
+  /**
+   * Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its
+   * addresses are shown. Default Disabled. The machine gets the channel to its agent at its next start.
+   */
+  agent?: "Enabled" | "Disabled";
+}
+
+/**
+ * One network interface.
+ */
+export interface TemplateNetwork {
+  /**
+   * Name of the interface in this list, for example lan. The system in the machine does not see it.
+   */
+  name: string;
+  /**
+   * Bridge of the host that it is plugged into, the same name on every node, for example br0.
+   */
+  bridge: string;
+  /**
+   * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+   */
+  model?: NetworkCardModel;
+  /**
+   * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+   * default VLAN.
+   */
+  vlan?: number;
+  /**
+   * The default gateway, set by cloud-init. Default: none.
+   */
+  gateway?: string;
+}
+
+/**
+ * One CD drive.
+ */
+export interface TemplateCDDrive {
+  /**
+   * Name of the drive in this list, for example installer.
+   */
+  name: string;
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host. Every node fetches it.
+   */
+  image: string;
+  /**
+   * Place in the boot order, which it shares with the volumes. Default: after the volumes, so an installer runs while
+   * the disk is empty.
+   */
+  bootOrder?: number;
+}
+
+/**
+ * Gives the machine a NoCloud seed disk, made at each start. The instance id stays the same for the guest's whole
+ * life. Addresses are set in networks. Default: no seed.
+ */
+export interface TemplateCloudInit {
+  /**
+   * The user that gets the keys and the password, and may use sudo. Default: the image's default user.
+   */
+  user?: string;
+  /**
+   * Public SSH keys of the user. Default: none.
+   */
+  sshKeys?: string[];
+  /**
+   * DNS servers for interfaces with a static address. Default: none.
+   */
+  nameservers?: string[];
+  /**
+   * The user's password for the console, as plain text or as a crypt hash. Default: none.
+   */
+  password?: TemplateSecretKey;
+  /**
+   * User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+   */
+  userData?: TemplateUserData;
+  /**
+   * Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+   */
+  networkData?: TemplateNetworkData;
+}
+
+/**
+ * The user's password for the console, as plain text or as a crypt hash. Default: none.
+ */
+export interface TemplateSecretKey {
+  /**
+   * Name of a Secret in the namespace of the guest. No default.
+   */
+  secretName: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
+}
+
+/**
+ * User data of cloud-init. The fields above apply too, unless it sets the same keys. Default: none.
+ */
+export interface TemplateUserData {
+  /**
+   * Name of a Secret in the namespace of the guest. No default.
+   */
+  secretName?: string;
+  /**
+   * Name of a ConfigMap in the namespace of the guest. No default.
+   */
+  configMapName?: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
+}
+
+/**
+ * Network configuration of cloud-init. It replaces the one that is made of networks. Default: none.
+ */
+export interface TemplateNetworkData {
+  /**
+   * Name of a Secret in the namespace of the guest. No default.
+   */
+  secretName?: string;
+  /**
+   * Name of a ConfigMap in the namespace of the guest. No default.
+   */
+  configMapName?: string;
+  /**
+   * The key in it that holds the text.
+   */
+  key: string;
+}
+
+/**
+ * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
+ * the guest. Default: none, a guest that runs is Ready.
+ */
+export interface TemplateReadinessProbe {
+  /**
+   * TCP: the guest's host can connect to the port. GuestAgent: the QEMU guest agent answers.
+   */
+  type: GuestProbeType;
+  /**
+   * The TCP port. No default.
+   */
+  port?: number;
+  /**
+   * The IP address to connect to. Default: the first of status.addresses for a machine, 127.0.0.1 for a service.
+   */
+  address?: string;
+  /**
+   * Seconds between two probes. Default 5.
+   */
+  periodSeconds?: number;
+  /**
+   * After so many failures in a row, a guest that was Ready is not. Default 3.
+   */
+  failureThreshold?: number;
+}
+
+/**
+ * Written by the templates controller.
+ */
+export interface GuestTemplateStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Guests that were made from a template of this name.
+   */
+  guests?: number;
+  /**
+   * What is true at the moment, each with a reason and a message: Ready (the Cluster has its storages).
+   */
+  conditions?: Condition[];
+}
 
 /**
  * Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node

@@ -1,5 +1,5 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
-# What a Guest names for cloud-init ends up in the machine, where its owner reads it. So only somebody who may read a Secret or ConfigMap
+# What a Guest or its template names for cloud-init ends up in the machine, where its owner reads it. So only somebody who may read a Secret or ConfigMap
 # may name it. References that the Guest has already are not checked again: others can still edit it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -12,19 +12,27 @@ spec:
       - apiGroups: [quorate.dev]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
-        resources: [guests]
+        resources: [guests, guesttemplates]
   matchConditions:
     - name: with-cloud-init
-      expression: object.?spec.?machine.?cloudInit.hasValue()
+      expression: object.?spec.?machine.?cloudInit.hasValue() || object.?spec.?template.?overrides.?machine.?cloudInit.hasValue()
+    # The controllers copy what the authors of the template and of the overrides were allowed to name.
+    - name: not-from-a-template
+      expression: >-
+        request.userInfo.username != 'system:serviceaccount:quorate:quorate-controllers' || oldObject == null ||
+        !oldObject.?spec.?template.hasValue()
   variables:
-    - name: now
-      expression: dyn(object.spec.machine.cloudInit)
-    - name: before
-      expression: "oldObject == null ? dyn({}) : dyn(oldObject).?spec.?machine.?cloudInit.orValue({})"
+    # Of the object and of the one before: what it has for cloud-init, and what its overrides have.
+    - name: named
+      expression: >-
+        [object, oldObject].map(o, o == null ? [dyn({}), dyn({})] : [dyn(o).?spec.?machine.?cloudInit.orValue({}),
+        dyn(o).?spec.?template.?overrides.?machine.?cloudInit.orValue({})])
     - name: added
       expression: >-
-        ['password', 'userData', 'networkData'].filter(f, f in variables.now && !(f in variables.before && variables.before[f] ==
-        variables.now[f])).map(f, variables.now[f])
+        ['password', 'userData', 'networkData'].filter(f, f in variables.named[0][0] && !variables.named[1].exists(before, f in before &&
+        before[f] == variables.named[0][0][f])).map(f, variables.named[0][0][f]) +
+        ['password', 'userData', 'networkData'].filter(f, f in variables.named[0][1] && !(variables.named[1] + [variables.named[0][0]]).exists(other,
+        f in other && other[f] == variables.named[0][1][f])).map(f, variables.named[0][1][f])
     - name: own
       expression: >-
         variables.added.filter(r, has(r.secretName)).map(r, string(r.secretName)).filter(name, name in ['quorate-fence-devices', 'quorate-corosync-keys', 'quorate-corosync-key', 'quorate-authorities',
@@ -38,28 +46,30 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'Secret "' + variables.own[0] + '" holds keys or passwords of Quorate, and no machine gets them; put the data for cloud-init into a Secret of their own'
+    - expression: variables.asked.size() <= 3
+      message: the overrides and the machine name more than three new Secrets and ConfigMaps for cloud-init; name them in the overrides alone
     # An expression may ask the authorizer twice at most, and a message not at all. So each of the three references has its own.
     - expression: >-
         variables.asked.size() <= 0 ||
         authorizer.group('').resource(variables.asked[0].resource).namespace(request.namespace).name(variables.asked[0].name).check('get').allowed()
       reason: Forbidden
       messageExpression: >-
-        'Guest "' + object.metadata.name + '" names ' + variables.asked[0].kind + ' "' + variables.asked[0].name +
-        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+        request.kind.kind + ' "' + object.metadata.name + '" names ' + variables.asked[0].kind + ' "' + variables.asked[0].name +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the ' + request.kind.kind
     - expression: >-
         variables.asked.size() <= 1 ||
         authorizer.group('').resource(variables.asked[1].resource).namespace(request.namespace).name(variables.asked[1].name).check('get').allowed()
       reason: Forbidden
       messageExpression: >-
-        'Guest "' + object.metadata.name + '" names ' + variables.asked[1].kind + ' "' + variables.asked[1].name +
-        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+        request.kind.kind + ' "' + object.metadata.name + '" names ' + variables.asked[1].kind + ' "' + variables.asked[1].name +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the ' + request.kind.kind
     - expression: >-
         variables.asked.size() <= 2 ||
         authorizer.group('').resource(variables.asked[2].resource).namespace(request.namespace).name(variables.asked[2].name).check('get').allowed()
       reason: Forbidden
       messageExpression: >-
-        'Guest "' + object.metadata.name + '" names ' + variables.asked[2].kind + ' "' + variables.asked[2].name +
-        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the Guest'
+        request.kind.kind + ' "' + object.metadata.name + '" names ' + variables.asked[2].kind + ' "' + variables.asked[2].name +
+        '" for cloud-init, which you may not read; ask for the right to get it, or let somebody who has that right apply the ' + request.kind.kind
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -880,6 +880,10 @@ spec:
                             type: integer
                             format: int64
                             description: Its id when it last ran here; absent when the host does not remember it.
+                          template:
+                            type: string
+                            maxLength: 131072
+                            description: The name and the spec of the GuestTemplate that it was made from, as JSON.
                           uids:
                             type: array
                             maxItems: 16
@@ -975,6 +979,10 @@ spec:
                             type: integer
                             format: int64
                             description: Its id when it last ran here; absent when the host does not remember it.
+                          template:
+                            type: string
+                            maxLength: 131072
+                            description: The name and the spec of the GuestTemplate that it was made from, as JSON.
                           uids:
                             type: array
                             maxItems: 16

@@ -125,9 +125,18 @@ spec:
             spec:
               title: GuestSpec
               type: object
-              description: What the guest is. Exactly one of machine, container and service is given.
+              description: What the guest is. Exactly one of machine, container and service is given, or else a template.
               x-kubernetes-validations:
-                - rule: '[has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1'
+                - rule: >-
+                    !has(self.template) || has(self.template.takenSpec) || !(has(self.machine) || has(self.container) || has(self.service) ||
+                    has(self.volumes) || has(self.readinessProbe) || self.resources.cpu != 1 || self.resources.memory != '512Mi')
+                  fieldPath: .template
+                  message: >-
+                    a new guest gets resources, volumes, machine and readinessProbe from its template; move them into template.overrides. A guest that
+                    exists cannot be given a template
+                - rule: >-
+                    [has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1 || (has(self.template) &&
+                    !has(self.template.takenSpec))
                   messageExpression: >-
                     has(self.machine) || has(self.container) || has(self.service) ? 'a guest is one thing; keep one of machine, container and service
                     and remove the others' : 'nothing says what the guest is; give one of machine, container and service'
@@ -174,7 +183,9 @@ spec:
                     !quantity(self.resources.memory).isLessThan(quantity('16Mi'))
                   fieldPath: .resources.memory
                   message: too little for a machine; give it at least 16Mi, for most systems 512Mi or more
-                - rule: oldSelf.?nodeName.hasValue() || (has(self.machine) == has(oldSelf.machine) && has(self.container) == has(oldSelf.container))
+                - rule: >-
+                    oldSelf.?nodeName.hasValue() || ((has(self.machine) == has(oldSelf.machine) && has(self.container) == has(oldSelf.container)) ||
+                    (has(oldSelf.template) && !has(oldSelf.template.takenSpec)))
                   reason: FieldValueForbidden
                   message: a machine, container or service cannot become another kind of guest; delete the Guest and make a new one
               properties:
@@ -207,6 +218,491 @@ spec:
                     Whether a guest without an HAResource runs. Always: it is kept running on its node. Halted: it is kept stopped. Manual: it is
                     started and stopped on demand, by kubectl quorate start and stop. With any of these, maintenance moves it while it runs. Default:
                     none, which is Manual, except that maintenance leaves it where it is.
+                template:
+                  title: GuestTemplateUse
+                  type: object
+                  required:
+                    - name
+                  description: >-
+                    A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them into this spec.
+                    Default: none.
+                  x-kubernetes-validations:
+                    - rule: '!has(oldSelf.takenSpec) || self.name == oldSelf.name'
+                      fieldPath: .name
+                      reason: FieldValueForbidden
+                      message: the guest is made already, and another template would not change it; edit overrides, or make another Guest
+                  properties:
+                    name:
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      description: Name of the GuestTemplate. Cannot change once the guest has taken it.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                          message: not the name of a GuestTemplate; write it as kubectl get guesttemplates shows it
+                    takenSpec:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      x-kubernetes-map-type: atomic
+                      description: The template's spec when the guest was made. Written by the controllers.
+                    overrides:
+                      title: GuestOverrides
+                      type: object
+                      description: >-
+                        What differs from the template. Volumes, networks and CD drives are matched by name, and those of other names are added. A
+                        later change is written into the spec too. Default: nothing.
+                      properties:
+                        resources:
+                          title: OverrideResources
+                          type: object
+                          description: 'As spec.resources. Default: the template''s.'
+                          properties:
+                            cpu:
+                              type: integer
+                              format: int32
+                              minimum: 0
+                              maximum: 1024
+                              description: 'As spec.resources.cpu. Default: the template''s.'
+                            memory:
+                              type: string
+                              maxLength: 24
+                              description: 'As spec.resources.memory. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
+                                  message: not a whole amount of memory of at least 1Mi; write it as in 512Mi or 2Gi
+                                - rule: '!self.matches(''^[0-9]+([kMGTPE]|[KMGTPE]i)?$'') || !isQuantity(self) || quantity(self).isLessThan(quantity(''8Pi''))'
+                                  message: more than any host has; write less than 8Pi, such as 2Gi
+                        volumes:
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-type: map
+                          x-kubernetes-list-map-keys:
+                            - name
+                          description: 'As spec.volumes. Default: the template''s.'
+                          items:
+                            title: OverrideVolume
+                            type: object
+                            description: 'As spec.volumes[]. Default: the template''s.'
+                            required:
+                              - name
+                            properties:
+                              name:
+                                type: string
+                                minLength: 1
+                                maxLength: 32
+                                description: 'As spec.volumes[].name. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                    message: not a name for a volume; use lower-case letters, digits and inner hyphens
+                              storageName:
+                                type: string
+                                minLength: 1
+                                maxLength: 40
+                                description: 'As spec.volumes[].storageName. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                    message: not the name of a storage; write one of Cluster.spec.storages, such as tank
+                              size:
+                                type: string
+                                minLength: 1
+                                maxLength: 24
+                                description: 'As spec.volumes[].size. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') && isQuantity(self) && !quantity(self).isLessThan(quantity('1Mi'))
+                                    message: not a whole size of at least 1Mi; write it as in 64Mi or 8Gi
+                                  - rule: >-
+                                      !self.matches('^[0-9]+([kMGTPE]|[KMGTPE]i)?$') || !isQuantity(self) ||
+                                      quantity(self).isLessThan(quantity('8Pi'))
+                                    message: more than a volume can have; write less than 8Pi, such as 8Gi
+                              image:
+                                type: string
+                                minLength: 1
+                                maxLength: 128
+                                description: 'As spec.volumes[].image. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                    message: not the name of an image; write a name such as debian-13, not a path
+                              bootOrder:
+                                type: integer
+                                format: int32
+                                minimum: 1
+                                maximum: 100
+                                description: 'As spec.volumes[].bootOrder. Default: the template''s.'
+                              bus:
+                                title: DiskBus
+                                type: string
+                                enum:
+                                  - VirtIO
+                                  - SCSI
+                                  - SATA
+                                description: 'As spec.volumes[].bus. Default: the template''s.'
+                              replicate:
+                                type: boolean
+                                description: 'As spec.volumes[].replicate. Default: the template''s.'
+                              ifMissing:
+                                title: IfVolumeMissing
+                                type: string
+                                enum:
+                                  - Fail
+                                  - CreateEmpty
+                                description: 'As spec.volumes[].ifMissing. Default: the template''s.'
+                        machine:
+                          title: OverrideMachine
+                          type: object
+                          description: 'As spec.machine. Default: the template''s.'
+                          properties:
+                            image:
+                              type: string
+                              minLength: 1
+                              maxLength: 128
+                              description: 'As spec.machine.image. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                            kernel:
+                              type: string
+                              minLength: 1
+                              maxLength: 128
+                              description: 'As spec.machine.kernel. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                            initrd:
+                              type: string
+                              minLength: 1
+                              maxLength: 128
+                              description: 'As spec.machine.initrd. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                            commandLine:
+                              type: string
+                              maxLength: 1024
+                              description: 'As spec.machine.commandLine. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[ -~]*$')
+                                  message: a kernel command line is one line of printable ASCII characters; remove the others
+                            networks:
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              description: 'As spec.machine.networks. Default: the template''s.'
+                              items:
+                                title: OverrideNetwork
+                                type: object
+                                description: 'As spec.machine.networks[]. Default: the template''s.'
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 15
+                                    description: 'As spec.machine.networks[].name. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                        message: not a name for an interface; use lower-case letters, digits and inner hyphens
+                                  bridge:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 15
+                                    description: 'As spec.machine.networks[].bridge. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_.-]*$')
+                                        message: not a bridge; write the name of a network interface of the host, such as br0
+                                      - rule: self != 'lo'
+                                        message: the loopback interface of the host is no bridge; write the name of one, such as br0
+                                  macAddress:
+                                    type: string
+                                    maxLength: 17
+                                    description: 'As spec.machine.networks[].macAddress. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$')
+                                        message: not the hardware address of one interface; write it as in 52:54:00:12:34:56
+                                      - rule: self != '00:00:00:00:00:00'
+                                        message: no interface has this hardware address; write one such as 52:54:00:12:34:56, or leave it out
+                                  model:
+                                    title: NetworkCardModel
+                                    type: string
+                                    enum:
+                                      - VirtIO
+                                      - E1000e
+                                    description: 'As spec.machine.networks[].model. Default: the template''s.'
+                                  vlan:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 4094
+                                    description: 'As spec.machine.networks[].vlan. Default: the template''s.'
+                                  address:
+                                    type: string
+                                    maxLength: 49
+                                    description: 'As spec.machine.networks[].address. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isCIDR(self)
+                                        message: not an address with a prefix length; write it as in 192.0.2.10/24
+                                  gateway:
+                                    type: string
+                                    maxLength: 45
+                                    description: 'As spec.machine.networks[].gateway. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isIP(self)
+                                        message: not an IP address; write one such as 192.0.2.1
+                            firmware:
+                              title: MachineFirmware
+                              type: string
+                              enum:
+                                - BIOS
+                                - UEFI
+                              description: 'As spec.machine.firmware. Default: the template''s.'
+                            secureBoot:
+                              title: SecureBootSetting
+                              type: string
+                              enum:
+                                - Enabled
+                                - Disabled
+                              description: 'As spec.machine.secureBoot. Default: the template''s.'
+                            tpm:
+                              title: TPMSetting
+                              type: string
+                              enum:
+                                - Enabled
+                                - Disabled
+                              description: 'As spec.machine.tpm. Default: the template''s.'
+                            stateGeneration:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 9
+                              description: 'As spec.machine.stateGeneration. Default: the template''s.'
+                            operatingSystem:
+                              title: MachineOperatingSystem
+                              type: string
+                              enum:
+                                - Linux
+                                - Windows
+                              description: 'As spec.machine.operatingSystem. Default: the template''s.'
+                            cpuModel:
+                              type: string
+                              maxLength: 63
+                              description: 'As spec.machine.cpuModel. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9_.-]*$')
+                                  message: not a CPU model; write host, or one of ClusterNode.status.machines.cpuModels, such as Skylake-Server-v3
+                            machineType:
+                              type: string
+                              maxLength: 63
+                              description: 'As spec.machine.machineType. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^pc-q35-[a-z0-9.]+$')
+                                  message: not a machine type with a version; write one of ClusterNode.status.machines.machineTypes, such as pc-q35-7.2
+                            uuid:
+                              type: string
+                              maxLength: 36
+                              description: 'As spec.machine.uuid. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$')
+                                  message: not a UUID; write it as in 123e4567-e89b-42d3-a456-426614174000
+                            cdDrives:
+                              type: array
+                              maxItems: 4
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              description: 'As spec.machine.cdDrives. Default: the template''s.'
+                              items:
+                                title: OverrideCDDrive
+                                type: object
+                                description: 'As spec.machine.cdDrives[]. Default: the template''s.'
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 32
+                                    description: 'As spec.machine.cdDrives[].name. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                        message: not a name for a CD drive; use lower-case letters, digits and inner hyphens
+                                  image:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 128
+                                    description: 'As spec.machine.cdDrives[].image. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                        message: not the name of an image; write a name such as debian-13-netinst, not a path
+                                  bootOrder:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 100
+                                    description: 'As spec.machine.cdDrives[].bootOrder. Default: the template''s.'
+                            cloudInit:
+                              title: OverrideCloudInit
+                              type: object
+                              description: 'As spec.machine.cloudInit. Default: the template''s.'
+                              properties:
+                                user:
+                                  type: string
+                                  maxLength: 32
+                                  description: 'As spec.machine.cloudInit.user. Default: the template''s.'
+                                  x-kubernetes-validations:
+                                    - rule: self.matches('^[a-z_][a-z0-9_-]*$')
+                                      message: not a user name; use lower-case letters, digits, underscores and hyphens
+                                sshKeys:
+                                  type: array
+                                  maxItems: 16
+                                  x-kubernetes-list-type: atomic
+                                  description: 'As spec.machine.cloudInit.sshKeys. Default: the template''s.'
+                                  items:
+                                    type: string
+                                    maxLength: 4096
+                                    description: 'As spec.machine.cloudInit.sshKeys[]. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: '!self.contains(''PRIVATE KEY'')'
+                                        message: this is a private key; give the public one, from the file that ends in .pub
+                                nameservers:
+                                  type: array
+                                  maxItems: 4
+                                  x-kubernetes-list-type: atomic
+                                  description: 'As spec.machine.cloudInit.nameservers. Default: the template''s.'
+                                  items:
+                                    type: string
+                                    maxLength: 45
+                                    description: 'As spec.machine.cloudInit.nameservers[]. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isIP(self)
+                                        message: not an IP address; write one such as 192.0.2.53
+                                password:
+                                  title: OverrideSecretKey
+                                  type: object
+                                  description: 'As spec.machine.cloudInit.password. Default: the template''s.'
+                                  required:
+                                    - key
+                                    - secretName
+                                  properties:
+                                    secretName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.password.secretName. Default: the template''s.'
+                                      x-kubernetes-validations:
+                                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                          message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.password.key. Default: the template''s.'
+                                userData:
+                                  title: OverrideUserData
+                                  type: object
+                                  description: 'As spec.machine.cloudInit.userData. Default: the template''s.'
+                                  required:
+                                    - key
+                                  properties:
+                                    secretName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.userData.secretName. Default: the template''s.'
+                                      x-kubernetes-validations:
+                                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                          message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                                    configMapName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.userData.configMapName. Default: the template''s.'
+                                      x-kubernetes-validations:
+                                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                          message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.userData.key. Default: the template''s.'
+                                networkData:
+                                  title: OverrideNetworkData
+                                  type: object
+                                  description: 'As spec.machine.cloudInit.networkData. Default: the template''s.'
+                                  required:
+                                    - key
+                                  properties:
+                                    secretName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.networkData.secretName. Default: the template''s.'
+                                      x-kubernetes-validations:
+                                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                          message: not the name of a Secret; use lower-case letters, digits, dots and inner hyphens
+                                    configMapName:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.networkData.configMapName. Default: the template''s.'
+                                      x-kubernetes-validations:
+                                        - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                          message: not the name of a ConfigMap; use lower-case letters, digits, dots and inner hyphens
+                                    key:
+                                      type: string
+                                      minLength: 1
+                                      maxLength: 253
+                                      description: 'As spec.machine.cloudInit.networkData.key. Default: the template''s.'
+                            freezeTimeoutSeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 60
+                              description: 'As spec.machine.freezeTimeoutSeconds. Default: the template''s.'
+                            agent:
+                              type: string
+                              enum:
+                                - Enabled
+                                - Disabled
+                              description: 'As spec.machine.agent. Default: the template''s.'
+                        readinessProbe:
+                          title: OverrideReadinessProbe
+                          type: object
+                          description: 'As spec.readinessProbe. Default: the template''s.'
+                          properties:
+                            type:
+                              title: GuestProbeType
+                              type: string
+                              enum:
+                                - TCP
+                                - GuestAgent
+                              description: 'As spec.readinessProbe.type. Default: the template''s.'
+                            port:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 65535
+                              description: 'As spec.readinessProbe.port. Default: the template''s.'
+                            address:
+                              type: string
+                              maxLength: 45
+                              description: 'As spec.readinessProbe.address. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: isIP(self)
+                                  message: not an IP address; write one such as 192.0.2.10
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 3600
+                              description: 'As spec.readinessProbe.periodSeconds. Default: the template''s.'
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 100
+                              description: 'As spec.readinessProbe.failureThreshold. Default: the template''s.'
                 source:
                   title: GuestSource
                   type: object
