@@ -11,6 +11,7 @@ import { type KubeApi, LEASES, type Lease, leaseHolder, patch, releaseLease, tak
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
+import { bind } from "../binding.ts";
 import { execute } from "../runtime/index.ts";
 import type { FenceConfirmation } from "./cluster-watch.ts";
 import { type Known, type ProvenFence, writeOf } from "./effect-writes.ts";
@@ -65,6 +66,9 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
     case "removeLock":
       await removeLock(effect.guest, effect.lock, context);
       return false;
+    case "recordArrival":
+      await recordArrival(effect, objects, context);
+      return false;
     case "fenceHardware":
       return false; // see FenceOrders
     default: {
@@ -73,7 +77,7 @@ async function applyOne(effect: CrmEffect, objects: ClusterObjects, context: App
       if (write === undefined) return false;
       if (effect.type === "setNodeOwner" && effect.forced) await requireSameLease(effect.from, objects, context);
       // A binding lets another node start the guest. A controller that no longer leads must not write it.
-      if (effect.type === "setNodeOwner" || effect.type === "recordArrival") requireMayAct(context);
+      if (effect.type === "setNodeOwner") requireMayAct(context);
       await execute(client, write, { signal });
       return false;
     }
@@ -124,6 +128,28 @@ async function requireSameLease(node: string, { leases }: ClusterObjects, contex
 /** Right before a write that cannot be taken back. @throws QuorateError LeadershipLost */
 function requireMayAct({ mayAct }: ApplyContext): void {
   if (!mayAct()) throw new QuorateError("LeadershipLost", "this controller leads no more");
+}
+
+/**
+ * One write, so that no moment shows the guest on the target with its newest data on the source. The Guest is read anew: without HA, its record
+ * has just changed it. @throws QuorateError BindingChanged
+ */
+async function recordArrival(
+  { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,
+  { guests }: ClusterObjects,
+  context: ApplyContext,
+): Promise<void> {
+  const { client, namespace, signal } = context;
+  const judged = guests.find(({ metadata }) => metadata.name === name);
+  const guest = await client.get(GUESTS, { namespace, name }, { signal });
+  const { nodeName, run: last, startTime } = guest?.status ?? {};
+  if (nodeName === node && last?.number === number) return;
+  const isSame = guest?.metadata.uid === judged?.metadata.uid && nodeName === judged?.status?.nodeName;
+  if (guest === undefined || !isSame || (last?.number ?? 0) >= number)
+    throw new QuorateError("BindingChanged", `Guest "${name}" has gone on; its arrival on ${node} is decided anew`);
+  requireMayAct(context);
+  const run = { number, ...(startTime !== undefined && { startTime }) };
+  await execute(client, bind(guest, { nodeName: node, lastNodeName: node, run }, MANAGERS.ha), { signal });
 }
 
 /**

@@ -14,7 +14,10 @@ import type { CrmEffect, DisarmRecord, GuestRecord, NodeRecord } from "./step/in
 import { storeWentBackWrite } from "./store-went-back.ts";
 
 /** Effects that write objects. The others write Leases, or need a read first. */
-type RecordedEffect = Exclude<CrmEffect, { type: "takeLease" | "releaseLease" | "removeLock" | "fenceHardware" }>;
+type RecordedEffect = Exclude<
+  CrmEffect,
+  { type: "takeLease" | "releaseLease" | "removeLock" | "recordArrival" | "fenceHardware" }
+>;
 
 /** What proved a fence. The time is added when it is on record. */
 export type ProvenFence = Omit<FenceRecord, "fenceTime">;
@@ -56,8 +59,6 @@ export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: 
     }
     case "setNodeOwner":
       return bindingWrite(effect, objects);
-    case "recordArrival":
-      return arrivalWrite(effect, objects);
     case "setDisarm":
       return clusterStatusWrite(objects.cluster, known.word(effect.disarm), wall);
     case "setStoreWentBack":
@@ -87,17 +88,6 @@ function bindingWrite(
     ({ spec, status }) => spec.guestName === name && spec.targetNodeName === node && !status?.completionTime,
   );
   return bind(guest, { nodeName: node, ...(starts && migration && { migrationUid: uidOf(migration) }) }, MANAGERS.ha);
-}
-
-/** One write, so that no moment shows the guest on the target with its newest data on the source. */
-function arrivalWrite(
-  { guest: name, node, run: number }: Extract<CrmEffect, { type: "recordArrival" }>,
-  { guests }: ClusterObjects,
-): Write | undefined {
-  const guest = guests.find(({ metadata }) => metadata.name === name);
-  const { startTime } = guest?.status ?? {};
-  const run = { number, ...(startTime !== undefined && { startTime }) };
-  return guest && bind(guest, { nodeName: node, lastNodeName: node, run }, MANAGERS.ha);
 }
 
 /** The time is always that of the fence, even if the node's state is written again much later. */
