@@ -35,7 +35,7 @@ export class LiveMoves {
     this.#target = new Target(this.#parts);
   }
 
-  /** Call this before anything is reported or started. It needs no API server, so a paused guest does not wait for one. */
+  /** Call this before anything is reported or started. It needs no API server, so a guest that was not handed over goes on without one. */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
     await this.#parts.marks.load();

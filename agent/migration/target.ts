@@ -18,6 +18,8 @@ export class Target {
   readonly #receiving = new WeakSet<Mark>();
   /** Marks `Resumed` whose disks this agent has taken over. */
   readonly #taken = new WeakSet<Mark>();
+  /** Marks `Incoming` whose turn waits for the mechanics. Removing one interrupts that. */
+  readonly #waiting = new WeakSet<Mark>();
   readonly #stuck = new WeakSet<Mark>();
 
   constructor(parts: MoveParts) {
@@ -35,7 +37,10 @@ export class Target {
     if (request.op === "check") return this.#check(move, request.needs);
     if (request.op === "prepare") return this.#turns.run(move.guest, () => this.#prepare(move, request.setup));
     if (request.op === "complete") return this.#turns.run(move.guest, () => this.#complete(move));
-    if (request.op === "abort") return this.#follow(move, "Aborted");
+    if (request.op === "abort") {
+      this.#interrupt(this.#markOf(move));
+      return this.#follow(move, "Aborted");
+    }
     const running = Promise.withResolvers<void>();
     this.#follow(move, "HandedOver", running.resolve).then(running.resolve, running.reject);
     return running.promise;
@@ -61,7 +66,8 @@ export class Target {
     await marks.set(mark);
     // Announce, then read: whoever starts the guest later sees this node's Lease.
     await records.announce(new AbortController().signal);
-    await mechanics.receive(move, await records.admit(move), setup);
+    const admitted = await records.admit(move);
+    await this.#waitFor(mark, mechanics.receive(move, admitted, setup));
     await records.refresh();
     this.#receiving.add(mark);
   }
@@ -70,8 +76,24 @@ export class Target {
     const { clock, marks, mechanics, records } = this.#parts;
     const mark = this.#markOf(move);
     if (mark === undefined || !this.#receiving.has(mark) || records.hindrance(move)) throw this.#givenUp(move);
-    await mechanics.complete(move);
+    await this.#waitFor(mark, mechanics.complete(move));
     await marks.set({ ...mark, phase: "Complete", dataTime: rfc3339(clock.wallMs()) });
+  }
+
+  /** @throws if the work was interrupted, even if it has succeeded: its disks are being discarded */
+  async #waitFor(mark: Mark, work: Promise<void>): Promise<void> {
+    this.#waiting.add(mark);
+    const [result] = await Promise.allSettled([work]);
+    if (!this.#waiting.delete(mark)) throw this.#givenUp(mark.move);
+    if (result.status === "rejected") throw result.reason;
+  }
+
+  /** A turn may wait for an image, or for memory that a dead source never sends. It must not keep the guest from starting elsewhere. */
+  #interrupt(mark: Mark | undefined): void {
+    if (mark === undefined || !this.#waiting.delete(mark)) return;
+    this.#receiving.delete(mark);
+    // The next turn repeats this, and reports its failure.
+    this.#parts.mechanics.discard(mark.move).catch(() => undefined);
   }
 
   #follow(move: Move, verdict: Verdict, onRunning?: () => void): Promise<void> {
@@ -108,13 +130,17 @@ export class Target {
   async settle(mark: Mark): Promise<void> {
     const { marks, records } = this.#parts;
     const { move, phase } = mark;
-    if (this.#turns.isTaken(move.guest)) return;
+    const isWaiting = this.#waiting.has(mark);
+    if (this.#turns.isTaken(move.guest) && !isWaiting) return;
     if (phase === "Resumed") return this.#arrive(mark);
-    const givesUp = phase === "Incoming" && (!this.#receiving.has(mark) || records.hindrance(move) !== undefined);
+    const isOrphan = !isWaiting && !this.#receiving.has(mark);
+    const givesUp = phase === "Incoming" && (isOrphan || records.hindrance(move) !== undefined);
     const verdict = givesUp ? "Aborted" : await this.#verdict(mark);
+    if (verdict === undefined) return;
+    this.#interrupt(mark);
     await this.#turns.run(move.guest, async () => {
       // The mark may have gone on meanwhile.
-      if (verdict !== undefined && marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
+      if (marks.get(move.guest) === mark) await this.#carryOut(move, verdict);
     });
   }
 

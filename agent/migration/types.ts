@@ -104,7 +104,7 @@ export interface Mechanics {
   complete(move: Move): Promise<void>;
   /** Target, after the mark: resumes the process first, if there is one. Then the disks are this node's own, of `move.run`. */
   resume(move: Move, onRunning?: () => void): Promise<void>;
-  /** Target, when the guest was not handed over: ends the process, and makes the disks the copy that they were. */
+  /** Target, when the guest was not handed over: ends the process and a running `receive` or `complete`. The disks are the copy that they were. */
   discard(move: Move): Promise<void>;
   /**
    * Target, after `complete`, when the source is lost without a verdict: ends the process. The disks become this node's own, as data of the source's
