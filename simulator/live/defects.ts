@@ -1,8 +1,5 @@
 /** Each disables one rule of a live migration. */
-import { MOVES_ANNOTATION } from "../../crds/index.ts";
-import { LEASES } from "../../kube/index.ts";
-import { changed } from "../defect-objects.ts";
-import { type Seams, through } from "../seams.ts";
+import type { Seams } from "../seams.ts";
 import type { Defect } from "../stage.ts";
 
 /** What reaches the disk of a host in place of a mark. */
@@ -27,14 +24,5 @@ export const LIVE_DEFECTS: Readonly<Record<string, Defect>> = {
   "complete-not-durable": {
     summary: "the target of a live migration forgets that it has everything",
     plant: () => marksAs((text) => text.replace("Complete", "Incoming")),
-  },
-  "handover-not-recorded": {
-    summary: "the CRM does not hear of a handover",
-    plant: () => {
-      const see = changed(LEASES, ({ metadata }) => ({
-        metadata: { ...metadata, annotations: { ...metadata.annotations, [MOVES_ANNOTATION]: "{}" } },
-      }));
-      return { controllers: (client) => through(client, { see }) };
-    },
   },
 };

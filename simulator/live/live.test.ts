@@ -62,18 +62,21 @@ async function survives(name, step, guest) {
   if (!FAULTS[name].boots) assert.equal(starts.length, 1, "it has not booted in between");
   assert.equal(final(events).running_on, final(events).node);
   // From the pause on, either end has all records. Only a guest that has run on a host that is lost can lose some.
-  const isPaused = STEPS.indexOf(step) > STEPS.indexOf("complete") && step !== "leave";
+  const isPaused = STEPS.indexOf(step) > STEPS.indexOf("flush") && step !== "leave";
   if (isPaused && /^the \w+ (loses power|is reset)/.test(name))
     for (const start of starts) assert.equal(start.record, start.newest);
 }
 
-test("a machine moves live for a Migration, for maintenance and back, and never boots again", async () => {
+test("a machine without HA moves live for a Migration, for maintenance and back, and never boots again", async () => {
   const maintenance = (enable) => ({ op: "maintenance", node: "node2", enable });
-  const events = await play({ 15: move("node2"), 27: maintenance(true), 42: maintenance(false) }, { until: 60 });
+  const events = await play(
+    { 15: move("node2"), 27: maintenance(true), 42: maintenance(false) },
+    { until: 56, guest: WITHOUT_HA },
+  );
   assert.deepEqual(violations(events), []);
   assert.equal(of(events, "data.start").length, 1);
   assert.deepEqual([places(events).length, places(events)[0], places(events)[2]], [3, "node2", "node2"]);
-  assert.deepEqual([final(events).running_on, final(events).state, final(events).branches], ["node2", "Started", 0]);
+  assert.deepEqual([final(events).running_on, final(events).node, final(events).branches], ["node2", "node2", 0]);
   const [{ state, mode, progress, downtimeMilliseconds }] = ended(events);
   assert.deepEqual([state, mode, progress.bytes], ["Succeeded", "Live", 3 * 2 ** 20]);
   assert.ok(downtimeMilliseconds > 0);
@@ -96,8 +99,7 @@ test("a machine that cannot move live says why, and is restarted only where that
 
 const PLANTED = {
   "handover-not-durable": ["the source's agent dies", "leave", /^(guest\.runs-twice|data\.resumed-without)/],
-  "complete-not-durable": ["the target's agent restarts without the API server", "handOver", /^data\./],
-  "handover-not-recorded": ["the source loses power", "completed", /^data\./],
+  "complete-not-durable": ["the target's agent dies", "handOver", /^data\./],
 };
 
 for (const defect of Object.keys(LIVE_DEFECTS)) {

@@ -8,16 +8,24 @@ import type {
   Request,
   SendOptions,
 } from "../../agent/migration/index.ts";
-import { type Stamp, stampOfRun } from "../../agent/storage/index.ts";
+import { type Stamp, type StorageDriver, stampOfRun } from "../../agent/storage/index.ts";
 import type { Guest } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import type { Volume } from "../disks/pool.ts";
-import { STORAGE } from "../disks/pool.ts";
+import type { Disks } from "../disks/disks.ts";
+import { MemoryStorage } from "../disks/memory-storage.ts";
+import { STORAGE, type Volume } from "../disks/pool.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
-import type { SimulatedGuests } from "../host/agent-parts.ts";
-import type { Step } from "./migrations.ts";
+import type { Guests } from "../guests.ts";
+import type { Process } from "../process.ts";
+import type { Peer, Step } from "./migrations.ts";
 
 type Options = ConstructorParameters<typeof HostMechanics>[0];
+
+interface SimulatedGuests {
+  readonly agent: Process;
+  readonly guests: Guests;
+  readonly disks: Disks;
+}
 
 const HARDWARE = { qemuVersion: "7.2.0", accelerator: "KVM", cpuFeatures: [], bridges: [] };
 const REQUEST_MS = 2;
@@ -39,7 +47,12 @@ export class MemoryMechanics implements Mechanics {
     this.#options = options;
     this.#world = world;
     this.#access = access;
-    world.disks.migrations.mechanics.set(options.node, this);
+    world.disks.migrations.peers.set(options.node, {
+      agent: world.agent,
+      answer: options.answer,
+      knows: (guest) => options.guest(guest) !== undefined,
+      receives: this.#receives,
+    });
   }
 
   async needs(): Promise<Needs> {
@@ -55,13 +68,14 @@ export class MemoryMechanics implements Mechanics {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);
-    const peer = this.#peer(move);
+    // An agent that has begun without the API server knows no addresses.
+    const peer = this.#options.guest(move.guest) && this.#peer(move);
     if (peer === undefined) {
       await agent.sleep(CONNECT_WITHIN_MS, signal);
       throw new QuorateError("NetworkUnreachable", `node "${move.target}" cannot be reached`);
     }
     let answer: { error?: unknown } | undefined;
-    peer.#options.answer(move.source, structuredClone(request)).then(
+    peer.answer(move.source, structuredClone(request)).then(
       () => (answer = {}),
       (error: unknown) => (answer = { error: classify(error) }),
     );
@@ -115,10 +129,9 @@ export class MemoryMechanics implements Mechanics {
       for (const volume of this.#volumes(move)) {
         const { content, id } = volume;
         const newest = volume.snapshots.at(-1);
-        Object.assign(volume, {
-          content: newest?.content,
-          replicaOf: [...(newest?.heldBy ?? [])][0] ?? `${id.vmid}-0`,
-        });
+        if (newest === undefined) continue;
+        volume.content = newest.content;
+        await this.#storage.replication?.becomeCopy(id, [...newest.heldBy][0] ?? `${id.vmid}-0`, newest);
         pool.world.onRemoved(pool.node, id, [content]);
       }
     this.#release(move);
@@ -136,7 +149,12 @@ export class MemoryMechanics implements Mechanics {
   }
 
   async complete(move: Move): Promise<void> {
-    await this.#world.agent.sleep(REQUEST_MS);
+    await this.#step("flush", move);
+    // The end of the memory may still be on its way, and nothing tells that its sender is gone.
+    const isHeard = () =>
+      this.#world.disks.transfers.reaches(move.source, move.target) &&
+      this.#world.disks.migrations.peers.get(move.source)?.agent.runs;
+    while (this.#receives.has(move.guest) && !isHeard()) await this.#world.agent.sleep(100);
     if (!this.#receives.has(move.guest) || !this.#world.guests.isHeld(move.guest, this.#options.node))
       throw new QuorateError("Aborted", `no process of ${move.guest} waits`);
   }
@@ -175,9 +193,14 @@ export class MemoryMechanics implements Mechanics {
     await this.#access.change();
     for (const volume of this.#volumes(move)) {
       if (volume.incoming === undefined) continue;
-      await this.#options.storages.of(STORAGE)?.activate(volume.id, volume.guest);
+      await this.#storage.activate(volume.id, volume.guest);
       Object.assign(volume, { content: volume.incoming.content, stamp: stampOf(volume), incoming: undefined });
     }
+  }
+
+  /** An agent that has not read its Cluster knows no storage. A real machine runs on its open disks meanwhile. */
+  get #storage(): StorageDriver {
+    return this.#options.storages.of(STORAGE) ?? new MemoryStorage(this.#access);
   }
 
   #resume({ guest }: Move): void {
@@ -202,16 +225,15 @@ export class MemoryMechanics implements Mechanics {
       (node) =>
         !disks.writers.has(move.guest) || (disks.pool(node).state === "Available" && disks.canOpen(move.guest, node)),
     );
-    if (peer === undefined || !peer.#receives.has(move.guest) || !guests.isHeld(move.guest, move.target) || !isStored)
+    if (peer === undefined || !peer.receives.has(move.guest) || !guests.isHeld(move.guest, move.target) || !isStored)
       throw new QuorateError("ConnectionLost", `the stream to ${move.target} has ended`);
   }
 
   /** The target's agent, if it runs and is reached. */
-  #peer({ source, target }: Move): MemoryMechanics | undefined {
+  #peer({ guest, source, target }: Move): Peer | undefined {
     const { migrations, transfers } = this.#world.disks;
-    const peer = migrations.mechanics.get(target);
-    if (peer === undefined) return undefined;
-    return peer.#world.agent.runs && transfers.reaches(source, target) ? peer : undefined;
+    const peer = migrations.peers.get(target);
+    return peer?.agent.runs && peer.knows(guest) && transfers.reaches(source, target) ? peer : undefined;
   }
 
   #volumes({ guest }: Move): Volume[] {

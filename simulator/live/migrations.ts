@@ -1,11 +1,11 @@
 /** What the live migrations of a world share: who answers on each host, and the faults that wait for a step. */
 import type { Move } from "../../agent/migration/index.ts";
+import type { Process } from "../process.ts";
 import type { Op } from "../scenario.ts";
-import type { MemoryMechanics } from "./mechanics.ts";
 
 /**
- * The moments of a live migration, in their order. `complete`: the guest is paused, and the target has all of it. `completed`: the target has
- * said so. `handOver`: the source has its mark. `resume`: the target has its own. `leave`: the guest runs on the target.
+ * The moments of a live migration, in their order. `complete`: the guest is paused, and all of it is sent. `flush`: the target waits for the last bytes.
+ * `completed`: it has said that it has them. `handOver`: the source has its mark. `resume`: the target has its own. `leave`: the guest runs on the target.
  */
 export const STEPS = [
   "check",
@@ -14,6 +14,7 @@ export const STEPS = [
   "memory",
   "paused",
   "complete",
+  "flush",
   "completed",
   "handOver",
   "resume",
@@ -21,9 +22,19 @@ export const STEPS = [
 ] as const;
 export type Step = (typeof STEPS)[number];
 
+/** An agent, as the source of a migration meets it. */
+export interface Peer {
+  readonly agent: Process;
+  readonly answer: (from: string, request: unknown) => Promise<void>;
+  /** Without the objects, it does not listen. */
+  readonly knows: (guest: string) => boolean;
+  /** Guests whose streams it takes. */
+  readonly receives: ReadonlySet<string>;
+}
+
 export class Migrations {
-  /** By node: those of its last agent. */
-  readonly mechanics = new Map<string, MemoryMechanics>();
+  /** By node: its last agent. */
+  readonly peers = new Map<string, Peer>();
   /** Carries out an operation of a scenario after so many milliseconds, unless `isOff` by then. */
   inject: (op: Op, afterMs?: number, isOff?: () => boolean) => void = () => undefined;
   #waiting: Op[] = [];

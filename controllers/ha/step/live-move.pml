@@ -4,7 +4,8 @@
  * may return, or not. The CRM keeps nothing in memory here, so a new leader can do no worse.
  *
  * Checked: the guest never runs twice. It is resumed only on disks with all its writes, and boots without them only after a fence. The target
- * never discards disks that were handed over. When nothing more can happen, no process is paused for want of the API server or the leader.
+ * never discards disks that were handed over. When nothing more can happen, no process is paused for want of the API server or the leader,
+ * unless the link is lost too, or an agent has restarted without the API server between the two marks.
  */
 #ifndef FAULTS
 #define FAULTS 4
@@ -23,12 +24,13 @@ bool later = false;                    /* it has a later one */
 byte step = 0;                         /* of the transfer, in the source's memory; 9: over */
 bool receiving = false;                /* in the target's memory */
 bool upS = true, upT = true, agentS = true, agentT = true, link = true, api = true, leader = true;
+bool lacksAddresses = false;           /* an agent has begun without the API server */
 bool runsX = false;
 bool hasS = true, hasT = false;        /* the disks have all that was written */
 bool wasHanded = false, wasFenced = false;
 byte faults = 0;
 
-#define talk (agentS && agentT && link)
+#define talk (agentS && agentT && link && !lacksAddresses)
 #define crm (api && leader)
 #define needsS (procS != none)
 #ifdef UNANNOUNCED
@@ -130,17 +132,17 @@ active proctype world() {
   :: d_step { faults < FAULTS && link -> faults++; link = false }
   :: d_step { faults < FAULTS && api -> faults++; api = false }
   :: d_step { faults < FAULTS && leader -> faults++; leader = false }
-  :: d_step { faults < FAULTS && !agentS -> faults++; upS = true; agentS = true }
-  :: d_step { faults < FAULTS && !agentT -> faults++; upT = true; agentT = true }
+  :: d_step { faults < FAULTS && !agentS -> faults++; upS = true; agentS = true; lacksAddresses = !api }
+  :: d_step { faults < FAULTS && !agentT -> faults++; upT = true; agentT = true; lacksAddresses = !api }
   :: d_step { faults < FAULTS && !link -> faults++; link = true }
-  :: d_step { faults < FAULTS && !api -> faults++; api = true }
+  :: d_step { faults < FAULTS && !api -> faults++; api = true; lacksAddresses = false }
   :: d_step { faults < FAULTS && !leader -> faults++; leader = true }
   :: d_step { faults < FAULTS && api && owner != X -> faults++; owner = X }     /* the objects are deleted, and applied for another node */
   :: faults < FAULTS -> faults = FAULTS
   :: else ->
      assert(!(agentS && procS == paused));
      /* The link alone is not enough if the handover went on record while the target was out of reach. */
-     assert(!(agentS && agentT && wasHanded && procT == waits && (api || link && !onRecord)));
+     assert(!(agentS && agentT && wasHanded && procT == waits && (api || talk && !onRecord)));
      /* With everything whole, it runs, and no mark is left. */
      assert(!(agentS && agentT && crm) || (procS == runs || procT == runs || runsX) && markS == none && markT == none);
      break
