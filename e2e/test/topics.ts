@@ -186,6 +186,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: labs("seconds-of-loss"),
   },
   "no-agent": { about: "a host that returns from a reboot without its agent", only: labs("no-agent") },
+  "live-faults": { about: "each party of a live migration fails in each phase", only: labs("live-faults") },
   "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
   endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
   ui: { about: "the web page, the dashboard and `check`, through a failover", only: labs("ui") },
