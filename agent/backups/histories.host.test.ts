@@ -17,17 +17,11 @@ import { save } from "./save.ts";
 import { digestOf, quickRepository, type Restic, storeAt } from "./testing/index.ts";
 
 const MIB = 2 ** 20;
+/** Each history has all of these, in a random order, with a backup after every second one. */
 const KINDS = [
-  "write",
-  "write",
-  "discard",
-  "grow",
-  "move",
-  "restore",
-  "lose the base",
-  "read the copy",
-  "kill",
-] as const;
+  ...(["write", "write", "write", "discard", "grow", "restore"] as const),
+  ...(["move", "move", "read the copy", "lose the base", "kill", "kill"] as const),
+];
 
 interface Step {
   readonly is: (typeof KINDS)[number];
@@ -41,24 +35,24 @@ test("whatever happens between backups, each that is listed restores to its snap
   const folder = mkdtempSync(join(tmpdir(), "quorate-histories-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const node of [lab.n1, lab.n2]) await shell(node, "mount -t tmpfs tmpfs /var/cache");
-  const step = fc.record({
-    is: fc.constantFrom(...KINDS),
-    at: fc.nat(2040),
-    blocks: fc.integer({ min: 1, max: 400 }),
+  const all = { minLength: KINDS.length, maxLength: KINDS.length };
+  const places = fc.array(fc.record({ at: fc.nat(2040), blocks: fc.integer({ min: 1, max: 400 }) }), all);
+  const rounds = fc.tuple(fc.shuffledSubarray(KINDS, all), places).map(([kinds, where]) => {
+    const steps = kinds.map((is, i) => ({ is, at: 0, blocks: 1, ...where[i] }));
+    return [...Map.groupBy(steps, (_, i) => i >> 1).values()];
   });
-  const rounds = fc.array(fc.array(step, { minLength: 1, maxLength: 3 }), { minLength: 5, maxLength: 5 });
   const seen = new Map<string, number>();
   let vmid = 100;
-  const holds = async (all: Step[][]) => {
+  const holds = async (played: Step[][]) => {
     const history = new History(lab, ++vmid, folder, (what) => seen.set(what, (seen.get(what) ?? 0) + 1));
     await history.begin();
-    for (const steps of all) await history.round(steps);
+    for (const steps of played) await history.round(steps);
     await history.check();
   };
-  const { SEED = 26, RUNS = 5 } = process.env;
+  const { SEED = 26, RUNS = 3 } = process.env;
   await fc.assert(fc.asyncProperty(rounds, holds), { seed: Number(SEED), numRuns: Number(RUNS), endOnFailure: true });
   t.diagnostic(JSON.stringify(Object.fromEntries(seen)));
-  for (const what of [...KINDS, "killed", "pieces after a move"]) assert.ok(seen.has(what), what);
+  for (const what of ["killed", "pieces after a move"]) assert.ok(seen.has(what), what);
 });
 
 class History {
@@ -120,7 +114,6 @@ class History {
   async #play({ is, at, blocks }: Step): Promise<void> {
     const [disk, volume, home] = [diskOf(this.#volume), this.#volume, this.#home];
     const sh = (line: string) => shell(home, `set -e; ${line}`);
-    this.#saw(is);
     if (is === "write") await sh(`dd if=/dev/urandom of=${disk} bs=4096 seek=${at} count=${blocks} conv=notrunc,fsync`);
     // Userland ZFS punches no holes, but frees what is cut off.
     if (is === "discard" && underTest.name === "zfs-fuse")

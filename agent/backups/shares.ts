@@ -54,8 +54,9 @@ export async function mountShare(host: Host, store: string, share: Share, run: s
     const failed = (remedy: string) => `BackupStore "${store}": ${share.source} is not mounted; ${remedy} (${said})`;
     if (reason === "CommandNotFound")
       throw new QuorateError("StoreFailed", failed(`install ${share.debianPackage} on this node`));
+    // An NFS server says the same of a path that it does not export.
     if (DENIED.test(said))
-      throw new QuorateError("StoreAccessDenied", failed("let the server admit this node, or correct the Secret"));
+      throw new QuorateError("StoreAccessDenied", failed("check its name, the server's rules, and the Secret"));
     if (MISSING.test(said)) throw new QuorateError("StoreMissing", failed("check its name on the server"));
     throw new QuorateError("StoreUnreachable", failed("check the server, and the network of this node"));
   }

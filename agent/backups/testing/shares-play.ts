@@ -77,7 +77,7 @@ const CASES: Record<string, () => Promise<unknown>> = {
   "a new repository": () => inStore({ ...cifs, path: "/new/lab" }, (restic) => restic.run(["init"])),
   "a wrong password": () => refused("StoreAccessDenied", cifs, "other"),
   "a wrong name": async () => {
-    await refused("StoreMissing", { ...nfs, nfs: { server, export: "/srv/none" } });
+    await refused("StoreAccessDenied", { ...nfs, nfs: { server, export: "/srv/none" } });
     await refused("StoreMissing", { ...cifs, cifs: { server, share: "none" } });
   },
   "a share that is unmounted during a run": () =>
