@@ -171,7 +171,8 @@ export function arrivedWithoutHa(
   const { guestName: guest, targetNodeName: target } = migration.spec;
   const { state, lastNodeName, migrationUid, commandResult } =
     guests.find(({ metadata }) => metadata.name === guest)?.status ?? {};
-  if (state === "Running" && lastNodeName === target)
+  // After a handover, the Guest says so before the target has resumed it.
+  if (state === "Running" && lastNodeName === target && migration.status?.mode !== "Live")
     return { state: "Succeeded", reason: "Arrived", message: `"${guest}" runs on ${target}` };
   const hasFailed = commandResult?.nodeName === target && commandResult.outcome !== "Ok";
   if (record.state !== "Stopped" || migrationUid !== uidOf(migration) || !hasFailed) return atTarget(migration, record);
