@@ -59,6 +59,15 @@ export const DIFFERENCES: readonly Difference[] = [
     },
   },
   {
+    why: "The balance waits for new loads after a move, and does not move the same guest again when the loads swing back.",
+    ends: {
+      "crs-dynamic-auto-rebalance-topsis3": {
+        "vm:105": "Started on node2, runs on node2",
+        "vm:106": "Started on node1, runs on node1",
+      },
+    },
+  },
+  {
     why: "Balancing has rounds of 10 s, not 20 s, and moves guests by a restart. So it acts sooner, and may choose other moves.",
     ends: {
       "crs-dynamic-auto-rebalance-topsis3": {
