@@ -91,6 +91,8 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
       /no dataset tank\/guests\/vm-100-disk-1/,
     );
     await refused(guestWith({ volumes: [{ ...volume, size: "8Mi" }] }), /raise the size of volume "disk-0" to 16Mi/);
+    const file = { ...volume, name: "early", image: "none" };
+    await refused(guestWith({ initialNodeName: "n2", volumes: [file, volume] }), /only on spec.initialNodeName/);
     const pid = await shell(lab.n1, `exec 3<${diskOf(disk)}; sleep 600 >/dev/null 2>&1 & echo $!`);
     try {
       await refused(guestWith(), /vm-100-disk-0 is open in process \d+ of n1/);

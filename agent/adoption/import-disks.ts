@@ -11,7 +11,7 @@ export interface ImportParts {
 }
 
 /**
- * Makes the volumes that have an image, and adopts the others in place. No existing disk is changed until all have passed their checks, and none
+ * Makes the volumes that have an image, and adopts the others in place. Nothing is made or changed until all disks have passed their checks, and none
  * is ever written or destroyed. It can be interrupted and repeated.
  * @returns the names of the volumes
  * @throws QuorateError NothingToAdopt, NotSupported, DataMissing, OtherGuest, Locked, InvalidSize, and those of `Guests.provision`
@@ -56,11 +56,11 @@ export async function importDisks(
         `${volumeName(ref)} has ${sizeBytes} bytes; raise the size of volume "${ref.volume}" to ${Math.ceil(sizeBytes / 2 ** 20)}Mi`,
       );
   };
-  await drivers.provision(
-    definition,
-    new Set(volumes.flatMap(({ volume, image }) => (image === undefined ? [] : volume))),
-  );
   for (const ref of existing) await requireAdoptable(ref);
+  const fromImages = volumes.flatMap(({ volume, image }) => (image === undefined ? [] : volume));
+  await drivers.provision(definition, new Set(fromImages));
+  // That may have taken hours.
+  if (fromImages.length > 0) for (const ref of existing) await requireAdoptable(ref);
   for (const ref of existing) await storages.of(ref.storage)?.activate(ref, uid);
   return volumes.map(({ volume }) => volume);
 }

@@ -55,6 +55,14 @@ export function adoptGuest(
   }
   const home = runsOn[0] === undefined ? homeOf(name, records, own) : { node: runsOn[0] };
   if ("problem" in home) return home.problem;
+  // Half an import: a start would take the rest without its checks.
+  const isOwn = ({ what }: On<FoundDisk>) =>
+    own.some((disk) => disk.node === home.node && disk.what.volume === what.volume);
+  const isNamed = ({ what }: On<FoundDisk>) =>
+    spec.volumes?.some((volume) => volume.name === what.volume && volume.storageName === what.storageName);
+  const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
+  if (left !== undefined && runsOn.length === 0)
+    return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/change-from-proxmox.md, "The way back")`;
   return { guest: name, node: home.node, vmid, uids: uids.filter((one) => one !== uid) };
 }
 

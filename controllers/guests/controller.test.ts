@@ -25,7 +25,7 @@ function snapshot(guests: readonly Guest[], more: object = {}): Snapshot {
     ],
     nodes: names.map((name) => object("ClusterNode", name, {}, { status })),
     guests,
-    ...{ resources: [], groups: [], rules: [], jobs: [], inventories: [], leases: [] },
+    ...{ resources: [], groups: [], rules: [], jobs: [], inventories: [], leases: [], migrations: [] },
     agents: () => new Map(names.map((name) => [name, { sight: { state: "Alive" } } as AgentReport])),
     config: { metadata: { name: "quorate-corosync", resourceVersion: "3" } },
     ...more,

@@ -108,7 +108,16 @@ function give(now: Now, verdicts: ReadonlyMap<string, Verdict>, wall: string): W
   );
   const after = guests.map((guest) => withGiven(guest, placed.get(guest.metadata.name) ?? {}));
   const before = reservedBefore(now);
-  const { vmids, used } = allocateVmids(after, cluster.spec.guestIds, usedBefore(now), before);
+  // Other software names its disks in the same way.
+  const ofOthers = now.inventories.flatMap(({ status }) =>
+    (status?.disks ?? []).flatMap(({ vmid, uid, role }) => (uid === undefined && role === "Own" ? vmid : [])),
+  );
+  const { vmids, used } = allocateVmids(
+    after,
+    cluster.spec.guestIds,
+    [usedBefore(now), ...ofOthers].filter(Boolean).join(),
+    before,
+  );
   const held = new Set([...after.map(({ status }) => status?.vmid), ...vmids.values()]);
   const reserved = new Map(
     after.flatMap(({ metadata: { name, uid }, status }) => {

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { dataByNode } from "../../crds/index.ts";
 import { adoptGuest } from "./adopt-guest.ts";
 import { importObstacle } from "./imported.ts";
+import { whereaboutsOf } from "./whereabouts.ts";
 
 const volume = { name: "disk-0", storageName: "tank", size: "1Gi", replicate: true };
 const guestWith = (spec = {}, consent = "", status = undefined) => ({
@@ -33,7 +34,7 @@ describe("a machine that other software has run", () => {
     for (const consent of ["", "other", "new/u"])
       assert.match(
         says(guestWith({}, consent), replicated),
-        /^NotAdopted: it may still run under Proxmox VE.*adopt web -n lab.*vm-100-disk-0 on n1/,
+        /^NotAdopted: it may still run under Proxmox VE.*adopt web -n lab.*vm-100-disk-0 .* on n1/,
       );
     assert.match(says(guestWith({ volumes: [{ ...volume, image: "file" }] }), {}), /^NotAdopted/);
     assert.equal(says(guestWith({}, "u"), replicated), "placed");
@@ -58,6 +59,30 @@ describe("a machine that other software has run", () => {
     assert.deepEqual(adoptGuest(guestWith(), ranHere, [on("n1", disk({ uid: "old" })), on("n2", disk())]), {
       ...{ guest: "web", node: "n1", vmid: 100, uids: ["old"] },
     });
+  });
+
+  it("is told which hosts could not be compared", () =>
+    assert.match(
+      says(guestWith(), replicated),
+      /last snapshot 2026-01-01T10:00:00Z, written since.* n1, n2, n3 could not be asked/,
+    ));
+
+  it("does not go on from half an import, and without importedFrom needs consent too", () => {
+    const found = [disk(), disk({ volume: "sata0", uid: "old" })].map((what) => ({ node: "n1", what }));
+    assert.match(
+      adoptGuest(guestWith(), [], found),
+      /vm-100-sata0 from an earlier import, which did not adopt vm-100-disk-0/,
+    );
+    const nodes = [{ metadata: { name: "n1" }, status: { sought: { guestUids: ["u"], disks: [disk()] } } }];
+    const of = (consent) =>
+      whereaboutsOf(guestWith({ source: undefined }, consent), {
+        nodes,
+        alive: new Set(),
+        resources: [],
+        jobs: [],
+        leases: [],
+      });
+    assert.deepEqual([of("").is, of("u").is, of("new/u").is], ["NotAdopted", "Known", "New"]);
   });
 
   it("can run on no other node before it has adopted its disks", () => {

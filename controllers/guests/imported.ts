@@ -8,27 +8,47 @@ export interface ImportObstacle {
 
 /** For a guest that no host knows, after all that answer were asked. Undefined: it may be placed. */
 export function importObstacle(guest: Guest, nodes: readonly ClusterNode[]): ImportObstacle | undefined {
-  const { source, volumes = [], initialNodeName } = guest.spec;
+  const { source, volumes = [] } = guest.spec;
   if (source?.importedFrom === undefined) return undefined;
   const adopted = volumes.filter(({ image }) => image === undefined);
   const [problem] = adopted.flatMap((volume) => problemOf(guest, volume, nodes) ?? []);
   if (problem !== undefined) return { reason: "PlaceUnclear", message: problem };
   if (decidedOf(guest) === "Adopt") return undefined;
   const { name, namespace = "" } = guest.metadata;
-  const disks =
-    adopted.length === 0
-      ? ""
-      : ` It then takes ${adopted.map((volume) => nameOf(guest, volume)).join(", ")} on ${initialNodeName} as its own.`;
+  const disks = adopted.length === 0 ? "" : ` ${whatItTakes(guest, adopted, nodes)}`;
   const message = `it may still run under ${source.importedFrom}. Shut it down there, see that nothing starts it again, and confirm that: kubectl quorate adopt ${name} -n ${namespace}.${disks}`;
   return { reason: "NotAdopted", message };
+}
+
+/** A host that does not answer cannot be compared, so the person must know. */
+function whatItTakes(guest: Guest, volumes: readonly GuestVolume[], nodes: readonly ClusterNode[]): string {
+  const { metadata, spec } = guest;
+  const disks = nodes.find((node) => node.metadata.name === spec.initialNodeName)?.status?.sought?.disks ?? [];
+  const described = volumes.map((volume) => {
+    const { snapshotTime, modified } = disks.find((disk) => isDiskOf(guest, volume, disk)) ?? {};
+    const age =
+      snapshotTime === undefined ? "" : ` (last snapshot ${snapshotTime}${modified ? ", written since" : ""})`;
+    return `${nameOf(guest, volume)}${age}`;
+  });
+  const silent = nodes
+    .filter(({ status }) => !status?.sought?.guestUids?.includes(metadata.uid ?? ""))
+    .map((node) => node.metadata.name);
+  const doubt =
+    silent.length === 0
+      ? ""
+      : ` ${silent.join(", ")} could not be asked: if the machine last ran there, these are old replicas.`;
+  return `It then takes ${described.join(", ")} on ${spec.initialNodeName} as its own.${doubt}`;
+}
+
+function isDiskOf({ spec }: Guest, { name, storageName }: GuestVolume, disk: FoundDisk): boolean {
+  return disk.vmid === spec.vmid && disk.volume === name && disk.storageName === storageName;
 }
 
 function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNode[]): string | undefined {
   const { vmid, initialNodeName: home } = guest.spec;
   if (vmid === undefined || home === undefined)
     return `volume "${volume.name}" has no image, so an existing disk is adopted for it; say which with spec.vmid and spec.initialNodeName`;
-  const isIt = (disk: FoundDisk) =>
-    disk.vmid === vmid && disk.volume === volume.name && disk.storageName === volume.storageName;
+  const isIt = (disk: FoundDisk) => isDiskOf(guest, volume, disk);
   const found = nodes.flatMap(({ metadata, status }) =>
     (status?.sought?.disks ?? []).filter(isIt).map((disk) => ({ node: metadata.name, ...disk })),
   );

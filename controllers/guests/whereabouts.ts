@@ -5,6 +5,8 @@
 import {
   type ClusterNode,
   decidedOf,
+  type FoundDisk,
+  type FoundGuest,
   GUESTS_ANNOTATION,
   type Guest,
   type HAResource,
@@ -63,8 +65,9 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
       ? unclear(found)
       : found === undefined
         ? notOnHosts(guest, places, silent, hadDisks || hasCopies(guest, witnesses))
-        : onHost(guest, found, places, silent);
-  return "message" in answer && mayBeNew ? { ...answer, message: `${answer.message}. ${orBeginAnew(guest)}` } : answer;
+        : onHost(guest, found, places, silent, mayBeNew && isOfOthers(found, known, disks));
+  const hasChoice = mayBeNew && guest.spec.source?.importedFrom === undefined;
+  return "message" in answer && hasChoice ? { ...answer, message: `${answer.message}. ${orBeginAnew(guest)}` } : answer;
 }
 
 function on<T>(node: string, found: readonly T[] = []): On<T>[] {
@@ -97,12 +100,25 @@ function hasCopies({ metadata: { name } }: Guest, { jobs }: Witnesses): boolean 
   return jobs.some(({ spec, status }) => spec.guestName === name && (status?.copies ?? []).length > 0);
 }
 
+/** Nothing says that Quorate made the disks that were found. */
+function isOfOthers(
+  { guest, vmid }: GuestAdoption,
+  known: readonly On<FoundGuest>[],
+  disks: readonly On<FoundDisk>[],
+): boolean {
+  return (
+    !known.some(({ what }) => what.name === guest) &&
+    disks.some(({ what }) => what.vmid === vmid && what.uid === undefined)
+  );
+}
+
 /** A host has its disks, or a process of it. */
 function onHost(
   guest: Guest,
   { node, vmid, uids }: GuestAdoption,
   places: ReadonlyMap<string, string>,
   silent: readonly string[],
+  isForeign: boolean,
 ): Whereabouts {
   const [elsewhere] = [...places].filter(([place]) => place !== node);
   if (elsewhere !== undefined) return unclear(`${node} has its disks or a process of it, but ${elsewhere[1]}`);
@@ -115,6 +131,10 @@ function onHost(
   // Disks that are another Guest object's change their owner only when a person says so.
   if (uids.length > 0 && decidedOf(guest) !== "Adopt") {
     const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To go on with them: ${adoptCommand(guest)}`;
+    return { is: "NotAdopted", message };
+  }
+  if (isForeign && decidedOf(guest) !== "Adopt") {
+    const message = `${node} has disks of vmid ${vmid} that name no Guest. If other software made them, apply the Guest with spec.source.importedFrom. To take them without its checks: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
   }
   const adopted = uids.length === 0 ? {} : { adoptedFrom: [...uids] };

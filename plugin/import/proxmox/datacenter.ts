@@ -8,6 +8,8 @@ const FILE = "datacenter.cfg";
 const OF_THE_WEB_INTERFACE = "it is about the web interface of Proxmox VE, so nothing is to do";
 const ALERTS = "use the alerts of the chart (docs/metrics.md)";
 
+const DEFAULT_IDS = { lower: 100, upper: 1_000_000 };
+
 const LEFTOVERS: Leftovers = {
   defaults: { fencing: "watchdog" },
   advice: {
@@ -40,7 +42,7 @@ export function datacenterOf({ files, notices }: Context, corosync: readonly str
   for (const place of [...sections.map((section) => section.place), ...raw.map(({ line }) => ({ file: FILE, line }))])
     notices.add(place, "this belongs into the file of a guest, and is left out with what is below it; correct it");
   const [crs, ids] = [settings.options("crs"), settings.options("next-id")];
-  const [lower = 100, upper = 1_000_000] = [
+  const [lower = DEFAULT_IDS.lower, upper = DEFAULT_IDS.upper] = [
     ids.integer("lower", 1, 999_999_999),
     ids.integer("upper", 1, 1_000_000_000),
   ];
@@ -49,7 +51,7 @@ export function datacenterOf({ files, notices }: Context, corosync: readonly str
   const isInsecure = settings.flag("migration_unsecure");
   const hostBandwidth = bandwidthOf((settings.options("bwlimit").decimal("default") ?? 0) * 1024);
   const spec = {
-    guestIds: lower < upper && settings.text("next-id") !== undefined ? { lower, upper } : undefined,
+    guestIds: freeIds(files, lower < upper ? { lower, upper } : DEFAULT_IDS),
     replication: unlessEmpty({ hostBandwidth }),
     migration:
       transferOf(settings.options("migration", "type"), corosync) ?? (isInsecure ? { type: "Insecure" } : undefined),
@@ -66,6 +68,13 @@ export function datacenterOf({ files, notices }: Context, corosync: readonly str
   const description = notes || settings.text("description");
   settings.finish(LEFTOVERS);
   return { spec, transfer, notes: notices.notes({ file: FILE }, description) };
+}
+
+/** Above all guests of the tree: those that stay behind have disks on hosts that may join later. */
+function freeIds(files: Context["files"], { lower, upper }: typeof DEFAULT_IDS): object {
+  const vmids = [...files.keys()].map((path) => Number(/\/([0-9]+)\.conf$/.exec(path)?.[1]));
+  const above = vmids.filter((vmid) => vmid + 1 < upper).reduce((least, vmid) => Math.max(least, vmid + 1), lower);
+  return { lower: above, upper };
 }
 
 function transferOf(options: Settings, corosync: readonly string[]): object | undefined {

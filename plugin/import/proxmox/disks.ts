@@ -1,4 +1,5 @@
 /** The drives of a machine as volumes and CD drives. Pure. */
+import { bytesOf } from "../../../crds/index.ts";
 import { exportCommands, imageOfIso, MAX_BYTES, MAX_CD_DRIVES, shellWord, uploadCommand } from "../machines.ts";
 import { quantityOf, quoted } from "../manifests.ts";
 import { labelOf, uniqueNames } from "../names.ts";
@@ -6,11 +7,15 @@ import { bytesOfSize } from "./formats.ts";
 import type { Settings } from "./settings.ts";
 import { isOn, type StorageSpec, type Storages, storageSpecs } from "./storages.ts";
 
+const MAX_UPLOAD_BYTES = 256 * 2 ** 30;
+
 export interface Owner {
   readonly vmid: number;
   readonly node: string;
   readonly settings: Settings;
   readonly isTemplate: boolean;
+  /** The other machines that have this `storage:name` attached. */
+  readonly sharers: (file: string) => readonly number[];
 }
 
 export interface Volume {
@@ -63,17 +68,20 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
   const volumes = [...names].map(([disk, name]): Volume => {
     const storage = storageFor(disk, owner, storages);
     const image = isZvol(disk) ? undefined : `vm-${vmid}-${disk.key}`;
-    if (image === undefined) tellOfZvol(disk, `vm-${vmid}-${name}`, storage);
-    else
+    const size = sizeOf(disk);
+    const sharers = owner.sharers(disk.file).join(", ");
+    if (disk.options.flag("shared") === true || sharers !== "")
       disk.options.say(
-        `${quoted(disk.file)} is imported from a file. With the machine off: ${exportCommands(`"$(pvesm path ${shellWord(disk.file)})"`, image)}`,
+        `the disk is ${sharers ? `attached to machine ${sharers} too` : "marked as shared"}, and a volume belongs to one guest on one node; leave it to one of them, and remove it from the others`,
       );
-    disk.options.ignore("format", "shared");
+    if (image !== undefined) tellOfFile(disk, image, size, storages, storage.name);
+    else if (sharers === "") tellOfZvol(disk, `vm-${vmid}-${name}`, storage);
+    disk.options.ignore("format");
     const replicate = disk.options.flag("replicate") === false ? false : undefined;
     return {
       name,
       storageName: storage.name,
-      size: sizeOf(disk),
+      size,
       bus: busOf(disk, scsi),
       bootOrder: placeOf(disk),
       replicate,
@@ -156,6 +164,27 @@ function storageFor(
       : `the volume goes to ${name}; change storageName before you apply it, if that lacks the room`;
   options.say(`the Cluster has no storage ${quoted(id)}; ${remedy}`);
   return { name };
+}
+
+function tellOfFile(
+  { file, key, options }: Drive,
+  image: string,
+  size: string,
+  storages: Storages,
+  storageName: string,
+): void {
+  const source = `"$(pvesm path ${shellWord(file)})"`;
+  options.say(`${quoted(file)} is imported from a file. With the machine off: ${exportCommands(source, image)}`);
+  const target = storageSpecs(storages).find(({ name }) => name === storageName)?.dataset;
+  const isSamePool = target !== undefined && storages.get(idOf(file))?.dataset?.split("/")[0] === target.split("/")[0];
+  if (isSamePool)
+    options.say(
+      `to adopt it without a copy instead, zfs rename it to ${target}/${image}, and remove the image of volume ${key}`,
+    );
+  else if (bytesOf(size) > MAX_UPLOAD_BYTES)
+    options.say(
+      "an upload may have 256 GiB, and this disk is larger; unless its data fit, move it to ZFS in Proxmox VE, and import again",
+    );
 }
 
 function tellOfZvol({ file, options }: Drive, wanted: string, { dataset }: Pick<StorageSpec, "dataset">): void {

@@ -49,13 +49,17 @@ export function guestsOf(context: Context, storages: Storages): Guests {
     suffix: String(vmid),
   }));
   const pools = poolsOf(context);
+  const users = usersOfDisks([...names.keys()]);
   const taken = new Map<number, Guest>();
   const manifests: (() => Manifest)[] = [];
   for (const [config, name] of names) {
     const { vmid, node, settings, wanted } = config;
     const machine = config.isContainer
       ? `this version runs no containers. Keep it on Proxmox VE, or move its service into a machine. It has: ${describeContainer(config)}`
-      : machineOf(config, storages);
+      : machineOf(
+          { ...config, sharers: (file) => (users.get(file) ?? []).filter((other) => other !== vmid) },
+          storages,
+        );
     if (typeof machine === "string") {
       const what = `${config.isContainer ? "container" : "machine"} ${vmid}`;
       settings.drop(`${what}${wanted && ` (${quoted(wanted)})`} on ${node} is not taken over: ${machine}`);
@@ -135,6 +139,16 @@ function configsOf({ files, nodes, notices }: Context, missing: Map<number, stri
     }
   }
   return [...configs.values()].sort((a, b) => a.vmid - b.vmid);
+}
+
+/** By `storage:name`, the machines that have a disk attached. */
+function usersOfDisks(configs: readonly Config[]): Map<string, number[]> {
+  const uses = configs.flatMap(({ vmid, settings }) =>
+    settings
+      .keys(/^(ide|sata|scsi|virtio)[0-9]{1,2}$/)
+      .map((key) => ({ vmid, file: settings.options(key, "file").text("file") ?? "" })),
+  );
+  return new Map([...Map.groupBy(uses, ({ file }) => file)].map(([file, all]) => [file, all.map(({ vmid }) => vmid)]));
 }
 
 function tellOfSections({ sections, raw, settings }: Config, { notices }: Context): void {

@@ -75,6 +75,10 @@ function addressOf(config: Settings): Pick<Network, "address" | "gateway"> {
       "ip6",
       "not taken over; for IPv6 beside IPv4, or by SLAAC or DHCP, write machine.cloudInit.networkData",
     );
+  if (config.keys(/^ip$/).length === 0 && address === undefined)
+    config.say(
+      "the card has no address for IPv4, and gets one by DHCP; to prevent that, write machine.cloudInit.networkData",
+    );
   if (address === undefined || address === "dhcp") return {};
   return { address, gateway: config.valid(gw, isAddress, "an IP address") };
 }

@@ -46,6 +46,7 @@ describe("a tree of versions 6 and 7", () => {
         { name: "tank-hdd", dataset: "tank", nodeNames: ["birch", "alder"], ...zvols },
         { name: "filer", type: "Directory", path: "/mnt/pve/filer", shared: true },
       ],
+      guestIds: { lower: 9001, upper: 1_000_000 },
       replication: { hostBandwidth: "100Mi" },
       migration: { type: "Insecure", network: "198.51.100.0/24" },
       ha: { shutdownPolicy: "Failover", maxWorkers: 2 },
@@ -280,6 +281,26 @@ it("a host that is in no cluster is a cluster of one", () => {
     [["pve"], "local-lvm"],
   );
   told(/^corosync.conf:1: there is no such file/, /add a storage named local-lvm/);
+});
+
+it("tells of a disk that two machines have, one too large to upload, and a card without an address", () => {
+  const { told, text } = resultOf({
+    ...VERSION_9,
+    "nodes/alder/qemu-server/310.conf": [
+      "scsi0: fast:vm-300-disk-0,size=1G",
+      "scsi1: lvm:vm-310-disk-0,size=400G",
+      "scsi2: all:vm-310-disk-0,size=500G",
+      "ide2: fast:vm-310-cloudinit,media=cdrom",
+      "net0: virtio=52:54:00:00:03:10,bridge=vmbr0",
+    ].join("\n"),
+  });
+  told(
+    /310.conf:1: scsi0: .*attached to machine 300 too/,
+    /310.conf:2: .*256 GiB/,
+    /310.conf:3: .*rename it to tank\/vm\/vm-310-scsi2/,
+    /310.conf:1: ipconfig0: .*DHCP/,
+  );
+  assert.doesNotMatch(text, /rename tank\/vm\/vm-300-disk-0/);
 });
 
 describe("the files", () => {

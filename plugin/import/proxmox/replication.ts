@@ -42,7 +42,7 @@ export function replicationOf(context: Context, around: Around): Manifest[] {
     const notes = context.notices.notes(settings.place, percentDecoded(settings.text("comment") ?? ""));
     settings.finish({ advice: {} });
     jobs.set(name, { kind: "ReplicationJob", name, notes, spec });
-    copied.add(ends.guest);
+    if (spec.suspend === undefined) copied.add(ends.guest);
   }
   for (const guest of around.underHa) {
     const isLocal = (storageName: string) => around.storages.find(({ name }) => name === storageName)?.shared !== true;
