@@ -52,6 +52,12 @@ export async function adoptGuest(client: Api, namespace: string, name: string, a
     throw new QuorateError("GuestNotFound", `no Guest "${name}" in namespace "${namespace}"; apply it first`);
   if (guest.status?.nodeName !== undefined)
     throw new QuorateError("NothingToAdopt", `Guest "${name}" has its node, ${guest.status.nodeName}`);
+  const importedFrom = guest.spec?.source?.importedFrom;
+  if (asNew && importedFrom !== undefined)
+    throw new QuorateError(
+      "NothingToAdopt",
+      `Guest "${name}" is imported from ${importedFrom}, and starts with no empty disks; for a new guest, apply one without spec.source`,
+    );
   const said = findCondition(guest, "Ready");
   if (said?.reason !== "NotAdopted" && !(asNew && said?.reason === "PlaceUnclear"))
     throw new QuorateError(
@@ -65,6 +71,7 @@ export async function adoptGuest(client: Api, namespace: string, name: string, a
     { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: decided } } },
     BY,
   );
+  if (importedFrom !== undefined) return `Guest "${name}": you have confirmed this: ${said.message}`;
   return `Guest "${name}" ${asNew ? "is made with disks of its own" : "goes on with the disks that were found"}`;
 }
 

@@ -571,3 +571,10 @@ test("large blocks stay whole where only one pool can compress them", () => {
     undefined,
   ]);
 });
+
+test("a replica of other software with data of its own is never set aside, also after a move", () => {
+  const source = { ...side("7:__replicate_100-0_1__", "2"), guest: "u", tookOverAt: 101 };
+  const target = side("7:__replicate_100-0_1__");
+  assert.equal(planVolume(source, target).beyond, "Nothing");
+  assert.equal(planVolume(source, { ...target, writtenBytes: 1 }).reason, "TargetModified");
+});

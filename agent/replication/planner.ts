@@ -204,7 +204,10 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
   // The source continued from a copy that was taken over at or after the base. So what the target has beyond belongs to the ended history.
   const hasEnded = source.tookOverAt !== undefined && source.tookOverAt >= base.order;
   if (isOwn) {
-    if (!hasEnded) return newer.length === 0 ? "Nothing" : "Unknown";
+    // Other software made it, and no guest of Quorate ever ran with it.
+    const isForeign =
+      source.guest !== undefined && target.guest === undefined && target.versions.every(({ job }) => job === undefined);
+    if (!hasEnded || isForeign) return newer.length === 0 ? "Nothing" : "Unknown";
     // The guest ran with this disk until its node was lost, or until it was moved in order.
     return newer.length > 0 || isWritten(target) ? "Branch" : "BranchIfWritten";
   }

@@ -18,7 +18,7 @@ import { removeGuest, removeUnowned } from "./remove.ts";
 const namespace = "lab";
 
 /** web1 has vmid 100, and n3 is away. Vmid 101 has no Guest, and n2 has a disk that an earlier Guest left under vmid 100. */
-async function lab(state = "Stopped") {
+async function lab(state = "Stopped", ofOthers: object[] = []) {
   const clock = new ManualClock();
   const client = new MemoryApi(clock).client();
   const setStatus = (type: ResourceType<KubeObject>, name: string, status: object) =>
@@ -47,7 +47,7 @@ async function lab(state = "Stopped") {
       {},
       { conditions: [{ type: "AgentReady", status: name === "n3" ? "False" : "True" }] },
     );
-    await put(DISK_INVENTORIES, name, {}, { disks });
+    await put(DISK_INVENTORIES, name, {}, { disks: [...disks, ...ofOthers] });
   }
   const said: string[] = [];
   const all = async <T extends KubeObject>(type: ResourceType<T>) => (await client.list(type, { namespace })).items;
@@ -115,4 +115,17 @@ test("a disk without a uid is removed only where it was seen, and a node that ke
   await clock.advance(6_000);
   await failed;
   assert.deepEqual(await wishes(), [[{ vmid: 101 }], [], []]);
+});
+
+test("a disk of other software with the guest's vmid stays", async () => {
+  const unused = { vmid: 100, volume: "disk-0", storageName: "tank", role: "Own" };
+  const { clock, uid, removal, said, wishes } = await lab("Stopped", [
+    unused,
+    { ...unused, volume: "root", storageName: "hdd" },
+  ]);
+  const ended = removeGuest("web1", removal("web1")).catch(() => undefined);
+  await clock.advance(6_000);
+  await ended;
+  assert.deepEqual(new Set((await wishes()).flat().map((wish) => wish.uid)), new Set([uid]));
+  assert.match(said.join("\n"), /n1: vm-100-disk-0 in storage "tank" names no Guest, and stays/);
 });

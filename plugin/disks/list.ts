@@ -1,4 +1,4 @@
-import { type DiskInventory, type DiskReport, type Guest, uidsOf } from "../../crds/index.ts";
+import { awaitsImport, type DiskInventory, type DiskReport, type Guest, uidsOf, volumesOf } from "../../crds/index.ts";
 import { ageOf } from "../age.ts";
 import type { Look } from "../show-status.ts";
 import { table } from "../table.ts";
@@ -15,13 +15,20 @@ export function listDisks(inventories: readonly DiskInventory[], guests: readonl
   const byVmid = Map.groupBy(guests, ({ status }) => status?.vmid);
   const disks = inventories.flatMap(({ metadata, spec, status }) =>
     (status?.disks ?? []).map((disk): ListedDisk => {
-      const owner = byVmid.get(disk.vmid)?.find((guest) => uidsOf(guest).includes(disk.uid));
+      const owner = byVmid.get(disk.vmid)?.find((guest) => owns(guest, disk));
       const isDoomed = spec.remove?.some(({ vmid, uid }) => vmid === disk.vmid && uid === disk.uid) === true;
       const whose = owner === undefined ? isDoomed && { removing: true as const } : { guestName: owner.metadata.name };
       return { nodeName: metadata.name, ...disk, ...whose };
     }),
   );
   return disks.sort((a, b) => a.vmid - b.vmid || a.volume.localeCompare(b.volume));
+}
+
+/** A disk that records no uid may be one of other software, which names its disks in the same way. */
+function owns(guest: Guest, { uid, volume, storageName }: DiskReport): boolean {
+  if (uid !== undefined) return uidsOf(guest).includes(uid);
+  const had = [...volumesOf(guest), ...(guest.status?.volumes ?? [])];
+  return !awaitsImport(guest) && had.some((each) => each.name === volume && each.storageName === storageName);
 }
 
 export function showDisks(disks: readonly ListedDisk[], nowMs: number, { colours, width }: Look): string {

@@ -68,7 +68,11 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   const others = guests.filter((other) => other !== guest);
   requireUnused(vmid, others);
   const { items: inventories } = await client.list(DISK_INVENTORIES, { namespace });
-  const disks = listDisks(inventories, [guest]).filter(({ guestName }) => guestName === name);
+  const listed = listDisks(inventories, [guest]).filter((disk) => disk.vmid === vmid);
+  // A node removes the disks of a vmid that record no uid all together, or none of them.
+  const mixed = new Set(listed.flatMap(({ uid, guestName, nodeName }) => (uid || guestName ? [] : nodeName)));
+  const staying = listed.filter(({ uid, nodeName, role }) => !uid && mixed.has(nodeName) && role !== "Missing");
+  const disks = listed.filter((disk) => disk.guestName === name && (disk.uid || !mixed.has(disk.nodeName)));
   requireConfirmed(name, disks, removal);
   const shared = await sharedFolders(guest, removal);
 
@@ -81,6 +85,8 @@ export async function removeGuest(name: string, removal: Removal): Promise<void>
   ]);
   say(`${name}: its Guest, HAResource and ReplicationJobs are deleted`);
   await removeBelongings(name, others, removal);
+  for (const { nodeName, volume, storageName } of staying)
+    say(`${nodeName}: vm-${vmid}-${volume} in storage "${storageName}" names no Guest, and stays`);
   for (const folder of shared) say(`${folder} is on a shared storage, and stays; remove it by hand`);
   if (vmid === undefined || volumesOf(guest).length + disks.length === 0) return;
   // A node may have more than it has reported. But a disk that records no uid is removed only where it was seen.
