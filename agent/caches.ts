@@ -15,8 +15,9 @@ import {
   type VmidTwins,
   vmidTwins,
 } from "../crds/index.ts";
-import { CONFIG_MAPS, type ConfigMap, type KubeObject, type ResourceType, WatchCache } from "../kube/index.ts";
+import { CONFIG_MAPS, type ConfigMap, type KubeObject, type ResourceType, type WatchCache } from "../kube/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
+import { watchOf } from "./watch.ts";
 
 /**
  * The agent begins nothing when one of its caches is older than this. A quiet stream ends after 30 s and is followed by a list, so an older
@@ -43,21 +44,11 @@ export class NodeCaches {
     options: Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "random">,
     onChange: () => void,
   ) {
-    const { client, clock, log, namespace, node } = options;
+    const { namespace, node } = options;
     this.#node = node;
     this.#namespace = namespace;
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector: { fieldSelector?: string } = {}) =>
-      new WatchCache({
-        client,
-        type,
-        namespace,
-        onChange,
-        name: `agent-${type.plural}`,
-        clock,
-        log,
-        random: options.random,
-        ...selector,
-      });
+      watchOf(options, type, { onChange, ...selector });
     this.#clusters = cache(CLUSTERS);
     this.#nodes = cache(CLUSTER_NODES);
     this.#guests = cache(GUESTS);

@@ -66,7 +66,7 @@ export {
   type Written,
 } from "./resource.ts";
 export { isEarlierVersion } from "./resource-version.ts";
-export { WatchCache } from "./watch-cache.ts";
+export { WatchCache, type WatchCacheOptions } from "./watch-cache.ts";
 export type { WatchEvent } from "./watch-stream.ts";
 export {
   apply,

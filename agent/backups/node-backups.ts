@@ -9,9 +9,10 @@ import {
   RESTORES,
   type Restore,
 } from "../../crds/index.ts";
-import { type KubeObject, type ResourceType, WatchCache } from "../../kube/index.ts";
+import type { KubeObject, ResourceType, WatchCache } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { Turns } from "../turns.ts";
+import { watchOf } from "../watch.ts";
 import { closeSnapshots, releaseSnapshots, takeSnapshot, upload } from "./backup-work.ts";
 import { type BackupParts, phaseOf, STATE, writeStatus } from "./parts.ts";
 import { removeLeftAccess } from "./repository.ts";
@@ -46,18 +47,8 @@ export class NodeBackups {
   #prepared: Promise<void> | undefined;
 
   constructor(parts: BackupParts) {
-    const { client, namespace, clock, log } = parts;
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector = {}) =>
-      new WatchCache({
-        client,
-        type,
-        namespace,
-        clock,
-        log,
-        name: `agent-${type.plural}`,
-        onChange: () => this.#look(),
-        ...selector,
-      });
+      watchOf(parts, type, { onChange: () => this.#look(), ...selector });
     this.#parts = parts;
     this.#stores = cache(BACKUP_STORES);
     this.#backups = cache(BACKUPS, { labelSelector: `${BACKUP_IN_USE_LABEL}=true` });

@@ -20,7 +20,7 @@ import type { Restic } from "./restic.ts";
 export interface BackupParts
   extends Pick<
     SnapshotParts,
-    "node" | "namespace" | "host" | "client" | "clock" | "log" | "owner" | "drivers" | "sendLast"
+    "node" | "namespace" | "host" | "client" | "clock" | "log" | "random" | "owner" | "drivers" | "sendLast"
   > {
   /** The path of restic on the host. */
   readonly restic: string;

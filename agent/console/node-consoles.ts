@@ -7,11 +7,11 @@ import { ConsoleSessions } from "./sessions.ts";
 
 /** The sessions of this node, served by the other parts of its agent. */
 export function nodeConsoles(
-  { client, clock, log, namespace, node }: NodeAgentOptions,
+  { client, clock, log, namespace, node, random }: NodeAgentOptions,
   { caches, drivers, images }: { caches: NodeCaches; drivers: Guests; images: Images },
 ): ConsoleSessions {
   return new ConsoleSessions({
-    ...{ client, clock, log, namespace, node },
+    ...{ client, clock, log, namespace, node, random },
     // The relay is in the namespace of the release, as the keys are.
     relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
     guest: (name) => caches.guest(name),

@@ -14,18 +14,19 @@ import {
   type KubeClient,
   remove,
   rfc3339,
-  WatchCache,
+  type WatchCache,
 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { listenAtRelay, sendError, sessionKey } from "../../relay/index.ts";
+import { type WatchParts, watchOf } from "../watch.ts";
 import { closed, Targets, type TargetsOptions } from "./targets.ts";
 
 const MAX_SESSIONS = 64;
 /** How long a user has to read the last answer. */
 const LINGER_MS = 30_000;
 
-export interface ConsoleSessionsOptions extends Omit<TargetsOptions, "events"> {
+export interface ConsoleSessionsOptions extends Omit<TargetsOptions, "events">, Pick<WatchParts, "random"> {
   readonly client: KubeClient;
   readonly log: Logger;
   /** Where Quorate is installed. Undefined while the cluster's configuration is not published. */
@@ -52,14 +53,8 @@ export class ConsoleSessions {
 
   /** Runs until the signal aborts. Then all sessions end. */
   async run(signal: AbortSignal): Promise<void> {
-    const { client, clock, log, namespace, node } = this.#options;
-    const cache: WatchCache<ConsoleSession> = new WatchCache({
-      client,
-      clock,
-      log,
-      namespace,
-      type: CONSOLE_SESSIONS,
-      name: "agent-consolesessions",
+    const { namespace, node } = this.#options;
+    const cache: WatchCache<ConsoleSession> = watchOf(this.#options, CONSOLE_SESSIONS, {
       fieldSelector: `spec.nodeName=${node}`,
       onChange: () => this.#follow(cache.list(namespace)),
     });

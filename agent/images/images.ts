@@ -1,12 +1,13 @@
 import type { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import { agentManager, GUEST_IMAGES, type Guest, type GuestImage, type GuestImageNode } from "../../crds/index.ts";
-import { applyStatus, execute, identityOf, type KubeApi, WatchCache } from "../../kube/index.ts";
+import { applyStatus, execute, identityOf, type KubeApi, type WatchCache } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { IMAGES, StartRefused } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
+import { watchOf } from "../watch.ts";
 import { findFile, keyPrefixOf } from "./image-folder.ts";
 import { Imports, type Progress } from "./imports.ts";
 import { type Job, Jobs } from "./jobs.ts";
@@ -55,9 +56,9 @@ export class Images {
   #unusedSince = new Map<string, number>();
 
   constructor(options: ImagesOptions) {
-    const { client, clock, host, log, namespace } = options;
+    const { clock, host, log } = options;
     this.#options = options;
-    this.#cache = new WatchCache({ client, type: GUEST_IMAGES, namespace, name: "agent-guestimages", clock, log });
+    this.#cache = watchOf(options, GUEST_IMAGES);
     this.#store = new ImageStore(host);
     this.#imports = new Imports(host, clock, this.#store);
     this.#jobs = new Jobs(clock, log);

@@ -15,12 +15,13 @@ import {
   STORE_WENT_BACK,
   type StorageReport,
 } from "../../crds/index.ts";
-import { applyStatus, executeApply, gauge, rfc3339, WatchCache } from "../../kube/index.ts";
+import { applyStatus, executeApply, gauge, rfc3339, type WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { StorageChange, Storages } from "../storage/index.ts";
 import { Turns } from "../turns.ts";
+import { watchOf } from "../watch.ts";
 import { diskReports, missingDisks } from "./disk-reports.ts";
 import { removeDisks } from "./removal.ts";
 import { StorageSight } from "./storage-sight.ts";
@@ -72,19 +73,10 @@ export class Inventory {
   #disks: readonly DiskReport[] = [];
 
   constructor(options: InventoryOptions) {
-    const { client, clock, log, namespace, node, storages } = options;
+    const { node, storages } = options;
     this.#options = options;
     const fieldSelector = `metadata.name=${node}`;
-    this.#object = new WatchCache({
-      client,
-      type: DISK_INVENTORIES,
-      namespace,
-      fieldSelector,
-      name: "agent-inventory",
-      random: options.random,
-      clock,
-      log,
-    });
+    this.#object = watchOf(options, DISK_INVENTORIES, { name: "agent-inventory", fieldSelector });
     storages.onChange((change) => this.#changed(change));
   }
 

@@ -15,7 +15,7 @@ import {
   type Happening,
   identityOf,
   remove,
-  WatchCache,
+  type WatchCache,
 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
@@ -23,6 +23,7 @@ import type { NodeCaches } from "../caches.ts";
 import type { Host } from "../host/index.ts";
 import { LookAgain } from "../look-again.ts";
 import type { Storages } from "../storage/index.ts";
+import { watchOf } from "../watch.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
 import { inspections, showCopies } from "./inspection.ts";
@@ -77,17 +78,9 @@ export class RecoveryPoints {
   #retryAt = Number.POSITIVE_INFINITY;
 
   constructor(options: RecoveryPointsOptions) {
-    const { client, namespace, clock, log } = options;
     this.#options = options;
-    this.#again = new LookAgain(clock, EVERY_MS);
-    this.#watched = new WatchCache({
-      client,
-      type: RECOVERY_POINTS,
-      namespace,
-      name: "agent-recoverypoints",
-      clock,
-      log,
-    });
+    this.#again = new LookAgain(options.clock, EVERY_MS);
+    this.#watched = watchOf(options, RECOVERY_POINTS);
   }
 
   /** Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every ten minutes. */

@@ -1,11 +1,12 @@
 import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
-import { WatchCache } from "../../kube/index.ts";
+import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { SetOwner, Storages } from "../storage/index.ts";
+import { watchOf } from "../watch.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
@@ -84,15 +85,7 @@ export class NodeReplication {
       serve: startTransferServer,
       connect: (...peer) => new TransferClient(...peer),
     };
-    this.#migrations = new WatchCache({
-      client,
-      type: MIGRATIONS,
-      namespace,
-      name: "agent-migrations",
-      clock,
-      log,
-      random: options.random,
-    });
+    this.#migrations = watchOf(options, MIGRATIONS);
     this.#claims = new Claims(clock);
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#jobs = new JobRunner({

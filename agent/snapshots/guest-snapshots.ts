@@ -11,10 +11,11 @@ import {
   POLICY_LABEL,
   volumesOf,
 } from "../../crds/index.ts";
-import { rfc3339, WatchCache } from "../../kube/index.ts";
+import { rfc3339, type WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { guestDefinition, vmidOf } from "../guests/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
+import { watchOf } from "../watch.ts";
 import { runGuestQueue } from "./guest-queue.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { type Facts, recordOf, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
@@ -40,18 +41,10 @@ export class GuestSnapshots {
   readonly #unwanted = new Map<string, SnapshotRecord>();
 
   constructor(parts: SnapshotParts) {
-    const { client, namespace, clock, log, host, random } = parts;
+    const { namespace, host } = parts;
     this.#parts = parts;
     this.#records = new SnapshotRecords(host, namespace);
-    this.#watched = new WatchCache({
-      client,
-      type: GUEST_SNAPSHOTS,
-      namespace,
-      name: "agent-snapshots",
-      clock,
-      log,
-      random,
-    });
+    this.#watched = watchOf(parts, GUEST_SNAPSHOTS, { name: "agent-snapshots" });
     this.#watched.subscribe((key) => {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;

@@ -1,0 +1,15 @@
+import { type KubeObject, type ResourceType, WatchCache, type WatchCacheOptions } from "../kube/index.ts";
+
+/** The simulator supplies the clock and the random numbers. One cache without them would make its histories differ. */
+export interface WatchParts
+  extends Required<Pick<WatchCacheOptions<KubeObject>, "client" | "namespace" | "clock" | "log">>,
+    Pick<WatchCacheOptions<KubeObject>, "random"> {}
+
+/** The agent's cache of one kind in its cluster's namespace. */
+export function watchOf<T extends KubeObject>(
+  { client, namespace, clock, log, random }: WatchParts,
+  type: ResourceType<T>,
+  more: Pick<WatchCacheOptions<T>, "name" | "fieldSelector" | "labelSelector" | "onChange"> = {},
+): WatchCache<T> {
+  return new WatchCache({ client, namespace, clock, log, random, type, name: `agent-${type.plural}`, ...more });
+}
