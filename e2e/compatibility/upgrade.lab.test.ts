@@ -53,7 +53,7 @@ describe(`an upgrade from ${RELEASED}`, { skip: whyNoLab() ?? false }, () => {
     await installed.applyExamples(withDevices);
     await installed.untilQuorate(SLOW_MS);
     await installed.untilRunning("web1", SLOW_MS, "n1");
-    watch = new ProcessWatch(LAB);
+    watch = new ProcessWatch(lab);
     const home = lab.host("n1");
     await installed.inGuest(home, "web1", "echo before > /data/note && sync", SLOW_MS);
     await replicate("web1.n3");

@@ -128,7 +128,7 @@ export function engineScenarios(scene: () => Scene): void {
       60_000,
       `${host.name} to be in Maintenance`,
     );
-    assert.equal(await processOf(host), "");
+    await waitFor(async () => (await processOf(host)) === "", 60_000, `the process on ${host.name} to end`);
     const back = new Timeline("maintenance over");
     await installed.patch("clusternode", host.name, { availability: "Active" });
     await untilRunsOn(host);

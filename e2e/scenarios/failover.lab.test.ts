@@ -55,7 +55,7 @@ describe("failover of a guest under HA", { skip: whyNoLab() ?? false }, () => {
     await installed.applyExamples();
     await installed.untilQuorate(120_000);
     await installed.untilRunning("web1", 120_000, "n1");
-    watch = new ProcessWatch(LAB);
+    watch = new ProcessWatch(lab);
   });
 
   after(async () => {

@@ -24,7 +24,7 @@ export function sceneOf(
   let scene: Scene | undefined;
   before(async () => {
     lab = await labUp({ ...options, name, onReset: { reboot: false, delaySeconds: 0 } });
-    scene = { lab, installed: await install(lab), watch: new ProcessWatch(name) };
+    scene = { lab, installed: await install(lab), watch: new ProcessWatch(lab) };
   });
   beforeEach(async () => {
     for (const host of lab?.hosts.filter((each) => !each.isOn()) ?? []) {

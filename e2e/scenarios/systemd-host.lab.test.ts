@@ -29,7 +29,7 @@ describe("an agent as a systemd unit", { skip: whyNoLab() ?? false }, () => {
   before(async () => {
     lab = await labUp({ hosts: 3, name: LAB, onReset: { reboot: false, delaySeconds: 0 } });
     installed = await installSharedGuest(lab);
-    watch = new ProcessWatch(LAB);
+    watch = new ProcessWatch(lab);
     host = lab.host(NODE);
   });
 

@@ -7,17 +7,20 @@ const EVERY_MS = 250;
 
 /**
  * Whether a guest of a lab ever ran twice, from outside of its hosts: counts its processes in this machine's process
- * table. A frozen or cut-off one counts: it could wake up.
+ * table. A frozen or cut-off one counts: it could wake up. One that stands still in a live migration does not.
  */
 export class ProcessWatch {
   /** The most processes of one guest that were seen at once. */
   most = 0;
-  readonly #lab: string;
+  readonly #lab: Lab;
   readonly #timer = setInterval(() => {
-    this.most = Math.max(this.most, ...this.#counts().values());
+    const most = () => Math.max(0, ...this.#counts().values());
+    // Processes and marks are not read at one moment, so a handover may fall in between.
+    const seen = most();
+    this.most = Math.max(this.most, seen > 1 ? Math.min(seen, most()) : seen);
   }, EVERY_MS);
 
-  constructor(lab: string) {
+  constructor(lab: Lab) {
     this.#lab = lab;
   }
 
@@ -35,16 +38,25 @@ export class ProcessWatch {
   }
 }
 
-function guestOf(pid: string, lab: string): string | undefined {
+function guestOf(pid: string, lab: Lab): string | undefined {
   try {
     const command = readFileSync(`/proc/${pid}/cmdline`, "utf8");
     // The emulator itself, not the shell or systemd-run that starts it with the same arguments.
     if (!/^[^\0]*qemu-system[^\0]*\0/.test(command)) return undefined;
     const guest = new RegExp(`guest=(${NAMESPACE}\\.[^,\\0]+)`).exec(command)?.[1];
-    return readFileSync(`/proc/${pid}/cgroup`, "utf8").includes(`quorate-lab-${lab}`) ? guest : undefined;
+    const host = new RegExp(`quorate-lab-${lab.name}[^/]*/(\\w+)`).exec(
+      readFileSync(`/proc/${pid}/cgroup`, "utf8"),
+    )?.[1];
+    return host === undefined || standsStill(lab.host(host).diskPath(`/var/lib/quorate/moves/${guest}.json`))
+      ? undefined
+      : guest;
   } catch {
     return undefined;
   }
+}
+
+function standsStill(mark: string): boolean {
+  return existsSync(mark) && /"phase":"(Incoming|Complete|HandedOver)"/.test(readFileSync(mark, "utf8"));
 }
 
 /** The witness disk of a guest, in the folder that all hosts share: the guest itself claims it five times a second. */

@@ -276,14 +276,14 @@ export class Installed {
     });
   }
 
-  /** Asks for the guest to be moved. Returns at once. */
+  /** Asks for the guest to be moved by a restart. Returns at once. */
   async migrate(guest: string, target: string): Promise<void> {
     await this.kubectl(["create", "-f", "-"], {
       input: JSON.stringify({
         apiVersion: "quorate.dev/v1alpha1",
         kind: "Migration",
         metadata: { generateName: `${guest}-` },
-        spec: { guestName: guest, targetNodeName: target },
+        spec: { guestName: guest, targetNodeName: target, mode: "Relocate" },
       }),
     });
   }
