@@ -165,7 +165,8 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
   for (const phase of PHASES.toReversed())
     for (const [name, fault] of Object.entries(FAULTS)) it(`${name} at ${phase}`, (t) => withFault(t, fault, phase));
 
-  it("has a witness that still claims its disk", async () => {
+  it("never had two processes that could run, and has a witness that still claims its disk", async () => {
+    assert.equal(scene().watch.most, 1);
     const { count } = witnessOf(scene().lab, SHARED);
     await until("another claim", async () => witnessOf(scene().lab, SHARED).count !== count);
   });

@@ -8,6 +8,8 @@ export interface LiveFault {
   readonly seconds?: number;
   /** The guest may have to boot. */
   readonly boots?: true;
+  /** Afterwards the guest runs on, but a person has to adopt it. */
+  readonly needsPerson?: true;
 }
 
 const power = (node: string, on: boolean): Op => ({ op: "node.power", node, on });
@@ -70,6 +72,8 @@ export function liveFaults(service: string): Record<string, LiveFault> {
     },
     "the guest is stopped": { ops: [want("stopped")], ends: [want("started")], seconds: 20, boots: true },
     "HA is disarmed": { ops: [cancel, { op: "disarm" }], ends: [{ op: "arm" }], seconds: 25 },
+    "the HAResource is applied again": { ops: [{ op: "objects.reapply", kind: "HAResource" }] },
+    "the Guest is applied again": { ops: [{ op: "objects.reapply", kind: "Guest" }], needsPerson: true },
     "the store is restored": { ops: [{ op: "store.restore" }], boots: true },
   };
 }

@@ -56,6 +56,7 @@ async function survives(name, step, guest) {
     ({ cmd }) => cmd.op === FAULTS[name].ops[0].op || cmd.op === "service.move",
   );
   assert.ok(struck, "the fault has struck");
+  if (FAULTS[name].needsPerson) return assert.equal(places(events).at(-1) ?? "node1", final(events).running_on);
   const restartAt = of(events, "inject").find(({ cmd }) => cmd.op === "guest.request").t;
   const starts = of(events, "data.start").slice(1);
   assert.ok(starts.at(-1)?.t > restartAt, "it can be restarted");

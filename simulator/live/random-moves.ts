@@ -15,7 +15,7 @@ export function randomLiveWorld(random: Random, defect?: string): World {
   let at = FIRST_FAULT + random.int(5, 20);
   for (let moves = random.int(1, 2); moves > 0; moves -= 1) {
     const service = random.pick(ids);
-    const faults = Object.entries(liveFaults(service)).filter(([name]) => !name.includes("store"));
+    const faults = Object.entries(liveFaults(service)).filter(([name]) => !/restored|applied again/.test(name));
     for (let count = random.pick([1, 1, 2]); count > 0; count -= 1) {
       const [, { ops, ends, seconds = 0 }] = random.pick(faults);
       const step = random.pick(random.chance(0.7) ? STEPS.slice(STEPS.indexOf("paused")) : STEPS);
