@@ -5566,7 +5566,7 @@ export interface MigrationSpec {
    */
   targetNodeName: string;
   /**
-   * Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate.
+   * Live: while it runs. Relocate: stop, move, start. Auto: live if the guest and the target allow it, else relocate.
    * Default Auto.
    */
   mode: MigrationMode;
@@ -5608,7 +5608,7 @@ export interface MigrationSpec {
 }
 
 /**
- * Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate.
+ * Live: while it runs. Relocate: stop, move, start. Auto: live if the guest and the target allow it, else relocate.
  * Default Auto.
  */
 export type MigrationMode = "Auto" | "Live" | "Relocate";

@@ -125,7 +125,7 @@ spec:
                     - Live
                     - Relocate
                   default: Auto
-                  description: 'Live: while it runs. Relocate: stop, move, start. Auto: live where the guest runs and its driver can, else relocate. Default Auto.'
+                  description: 'Live: while it runs. Relocate: stop, move, start. Auto: live if the guest and the target allow it, else relocate. Default Auto.'
                 onLiveUnavailable:
                   title: OnLiveUnavailable
                   type: string
