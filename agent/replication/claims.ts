@@ -11,12 +11,15 @@ const ALONE = "*";
  */
 export class Claims {
   readonly #clock: Clock;
+  readonly #isBarred: (guest: string) => boolean;
   /** By guest: the targets of its runs, or `ALONE`. */
   readonly #holders = new Map<string, Set<string>>();
   /** By guest, on the clock's elapsedMs. */
   readonly #wantedUntil = new Map<string, number>();
 
-  constructor(clock: Clock) {
+  /** @param isBarred no run of the guest may begin */
+  constructor(clock: Clock, isBarred: (guest: string) => boolean = () => false) {
+    this.#isBarred = isBarred;
     this.#clock = clock;
   }
 
@@ -24,7 +27,7 @@ export class Claims {
   shared(guest: string, target: string): (() => void) | undefined {
     const holders = this.#holders.get(guest);
     if (holders?.has(ALONE) === true || holders?.has(target) === true) return undefined;
-    if (this.#clock.elapsedMs() < (this.#wantedUntil.get(guest) ?? 0)) return undefined;
+    if (this.#isBarred(guest) || this.#clock.elapsedMs() < (this.#wantedUntil.get(guest) ?? 0)) return undefined;
     return this.#take(guest, target);
   }
 

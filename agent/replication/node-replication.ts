@@ -2,7 +2,7 @@ import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob
 import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
-import { type Guests, type GuestWatch, guestDefinition } from "../guests/index.ts";
+import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { SetOwner, Storages } from "../storage/index.ts";
@@ -13,6 +13,7 @@ import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { targetOf } from "./job-status.ts";
 import type { QuiesceLevel, ReplicationParts } from "./request.ts";
+import { RunsBack } from "./runs-back.ts";
 import {
   Admission,
   type ChannelHandler,
@@ -33,6 +34,8 @@ export interface NodeReplicationOptions
   readonly guests: GuestWatch;
   /** See `ReplicationParts.isAtRest`. */
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
+  /** A live migration writes to the guest's disks here, or has not made them this node's own yet [no]. */
+  readonly isArriving?: (guest: string) => boolean;
   /** See `ServedVolumes.report`. */
   readonly report: () => Promise<void>;
   /** [TLS with this node's certificate] */
@@ -70,6 +73,7 @@ export class NodeReplication {
   readonly #migrations: WatchCache<Migration>;
   readonly #claims: Claims;
   readonly #bandwidth: Bandwidth;
+  readonly #runsBack: RunsBack;
   /** By guest, on the clock's elapsedMs. */
   readonly #sparedUntil = new Map<string, number>();
   #server: TransferServer | undefined;
@@ -86,7 +90,8 @@ export class NodeReplication {
       connect: (...peer) => new TransferClient(...peer),
     };
     this.#migrations = watchOf(options, MIGRATIONS);
-    this.#claims = new Claims(clock);
+    this.#claims = new Claims(clock, options.isArriving);
+    this.#runsBack = new RunsBack((name) => caches.guest(name));
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#jobs = new JobRunner({
       node,
@@ -166,6 +171,15 @@ export class NodeReplication {
   /** The guest has just arrived live. Its jobs run at once, and must not add to its downtime. */
   arrivedLive(guest: string): void {
     this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
+  }
+
+  /** The guest has left live. @returns false, and never does the work, if no job is going to send to this node */
+  beforeRunBack(guest: Guest, { target, run }: { target: string; run: number }, work: () => Promise<void>): boolean {
+    if (this.#jobTo(target, guest)?.spec.suspend !== false) return false;
+    // The run is refused while the guest seems to have a process here.
+    const thenLook = () => work().then(() => this.#options.guests.look());
+    this.#runsBack.expect(vmidOf(guest), { guest: guest.metadata.name, target, run, work: thenLook });
+    return true;
   }
 
   #quiesce(guest: Guest, isLive: boolean): ReplicationParts["quiesce"] {
@@ -274,7 +288,8 @@ export class NodeReplication {
       return;
     }
     // One that is about to start counts as well: it may have its disks already.
-    const running = (guest: string) => guests.listed().has(guest) || guests.running(guest);
+    const running = (guest: string) =>
+      guests.listed().has(guest) || this.#options.isArriving?.(guest) || guests.running(guest);
     const admission = new Admission({ node, ...caches.admission, running });
     this.#server = await this.#transport.serve({
       host,
@@ -283,7 +298,11 @@ export class NodeReplication {
       listen: { address, port: DEFAULT_PORT },
       isMember: (peer) => admission.isMember(peer),
       vmidOf: (uid) => admission.vmidOf(uid),
-      mayList: async (vmid, from) => admission.mayList(vmid, from),
+      mayList: async (vmid, from) => {
+        const verdict = admission.mayList(vmid, from);
+        if (verdict.allowed) await this.#runsBack.begins(vmid, from);
+        return verdict;
+      },
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
       sharedLimit: (address) => this.#bandwidth.receivingAt(address),
       report: this.#options.report,

@@ -19,6 +19,8 @@ export interface Setup extends Backends {
   readonly isIncoming?: boolean;
 }
 
+export const UEFI_VARIABLES_NODE = "uefi-vars";
+
 const MIB = 1024 * 1024;
 const COMMAND_LINE = "console=ttyS0";
 /** Those that every x86 host with KVM offers, so they never keep a machine from starting on another node. */
@@ -86,8 +88,8 @@ function boardArguments({ spec, memoryBytes }: Machine, setup: Setup): string[] 
   const file = fileNode({ ...variables, direct: false }, false);
   return [
     ...readOnlyNode("uefi-code", uefi.code),
-    ...json("-blockdev", { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file }),
-    ...["-machine", `${type},pflash0=uefi-code,pflash1=uefi-vars${uefi.needsSmm ? ",smm=on" : ""}`],
+    ...json("-blockdev", { driver: "raw", "node-name": UEFI_VARIABLES_NODE, size: uefi.variablesBytes, file }),
+    ...["-machine", `${type},pflash0=uefi-code,pflash1=${UEFI_VARIABLES_NODE}${uefi.needsSmm ? ",smm=on" : ""}`],
     ...(uefi.needsSmm ? ["-global", "driver=cfi.pflash01,property=secure,value=on"] : []),
     ...common,
   ];

@@ -2,7 +2,7 @@
 import { type Guest, volumesOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Needs, Offer } from "../types.ts";
-import { carriedVolumes, type LiveParts, storageOf } from "./parts.ts";
+import { carriedVolumes, type LiveParts, requireNamedNetworks, storageOf } from "./parts.ts";
 
 /** A named CPU model stands for its features: each QEMU knows best whether its host can run one. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
@@ -10,6 +10,7 @@ export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   const { name } = guest.metadata;
   if (guest.spec.machine?.driver !== "QEMU") throw new QuorateError("LiveUnavailable", "it is no machine of QEMU");
   const machine = await drivers.live.describe({ namespace, name });
+  requireNamedNetworks(guest, machine);
   const { hardware, networks = [] } = machine.definition.spec;
   const { machineType = "", cpuModel = "host" } = hardware ?? {};
   const { copied, whole } = carriedVolumes(parts, guest, machine);

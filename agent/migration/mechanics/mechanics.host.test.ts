@@ -109,7 +109,13 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     return succeeded(await replicate(request, parts, signal));
   };
   const replication = {
-    ...{ clientFor, abortReceives: server.abortReceives, claimForMove: () => () => {}, arrivedLive() {} },
+    ...{
+      clientFor,
+      abortReceives: server.abortReceives,
+      claimForMove: () => () => {},
+      arrivedLive() {},
+      beforeRunBack: () => false,
+    },
     sendRunning: async (_, to, signal, how) => {
       self.lastRun = await run(to, how, signal);
     },
@@ -418,6 +424,31 @@ for (const kind of ["btrfs", "zfs-fuse"])
       await migrate(t, n1, n2);
       assert.equal(n1.lastRun, undefined);
       await assertUnharmed(n2);
+    });
+
+    test("the TPM's state travels with the memory", async () => {
+      await start({ tpm: "Enabled" });
+      const state = definition().volumes.at(-1);
+      const resetsOn = async (node) => {
+        const { path } = await node.storage("tank").activate(state, guest.metadata.uid);
+        const tpm = "--tpmstate backend-uri=file:///run/state --server type=unixio,path=/run/tpm --flags not-need-init,startup-clear";
+        const ask = "socat -t 60 - UNIX:/run/tpm,retry=600,interval=0.1,readbytes=30 | od -An -j26 -tu4 --endian=big";
+        const readClock = Buffer.from("80010000000a00000181", "hex");
+        return Number(await node.sh(`cp ${path} /run/state; swtpm socket --tpm2 ${tpm} >&- & ${ask}; kill $!; wait`, readClock));
+      };
+      const move = moveOf(n1, n2);
+      const before = await resetsOn(n1);
+      // After the snapshot. The TPM counts each reset in its permanent state.
+      const prepare = async (setup) => {
+        await qmp(n1, "system_reset");
+        await until("the TPM to count it", async () => (await resetsOn(n1)) > before, WITHIN_MS);
+        await n2.mechanics.receive(move, guest, setup);
+      };
+      await n1.mechanics.send(move, guest, { limits: { downtimeMs: 100 }, signal: never, onProgress() {}, prepare });
+      await n2.mechanics.complete(move);
+      await n2.mechanics.resume(move);
+      await n1.mechanics.leave(move);
+      assert.equal(await resetsOn(n2), before + 1);
     });
 
     test("UEFI variables travel with the memory", async (t) => {

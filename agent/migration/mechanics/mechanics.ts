@@ -1,7 +1,7 @@
 import type { Guest } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Channel } from "../../replication/index.ts";
-import { stampOfRun } from "../../storage/index.ts";
+import { stampOfRun, type VolumeRef } from "../../storage/index.ts";
 import { Turns } from "../../turns.ts";
 import type { Limits, Mechanics, Move, Needs, Offer, Request, SendOptions } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
@@ -20,8 +20,8 @@ interface Sending {
   readonly settled: Promise<unknown>;
   /** Stays open between requests, so that none in the pause waits for a handshake. */
   idle?: Channel | undefined;
-  /** The target has said that it runs the guest. */
-  hasArrived?: true;
+  /** The volumes that become copies as soon as the process has ended. */
+  unwanted?: readonly VolumeRef[];
 }
 
 /** The live moves from and to this node. See `Mechanics` for each method. */
@@ -64,7 +64,7 @@ export class HostMechanics implements Mechanics {
     try {
       signal.throwIfAborted();
       await channel.ask(request);
-      if (request.op === "handOver" && sending !== undefined) sending.hasArrived = true;
+      if (request.op === "handOver" && sending !== undefined) this.#arrived(request.move, sending);
       if (sending !== undefined && sending === this.#sending.get(guest))
         [sending.idle, channel] = [channel, sending.idle];
     } finally {
@@ -86,20 +86,31 @@ export class HostMechanics implements Mechanics {
     return this.#endSending(move, () => this.#options.drivers.live.abort(this.#key(move)));
   }
 
-  /** The disks go back to the snapshot of the move only if the target is known to run the guest. Until then they may be needed for a failover. */
-  leave(move: Move): Promise<void> {
-    const { drivers, inventory, log } = this.#options;
-    const disks = async () => {
-      const sending = this.#sending.get(move.guest);
-      for (const ref of sending?.hasArrived ? sending.sender.copied : [])
-        try {
-          await incomingOf(this.#options, ref).leave(ref);
-        } catch (error) {
-          const why = classify(error).message;
-          log.warn({ guest: move.guest, volume: ref.volume }, `the old disk is no copy until the next run: ${why}`);
-        }
-    };
-    return this.#endSending(move, () => drivers.live.finish(this.#key(move), disks)).then(() => inventory.flush());
+  async leave(move: Move): Promise<void> {
+    const { drivers, inventory } = this.#options;
+    const disks = () => this.#becomeCopies(move, this.#sending.get(move.guest)?.unwanted ?? []);
+    await this.#endSending(move, () => drivers.live.finish(this.#key(move), disks));
+    await inventory.flush();
+  }
+
+  /**
+   * The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run comes back. They must become
+   * copies before that, or it would keep them as a branch.
+   */
+  #arrived(move: Move, sending: Sending): void {
+    const { guest, copied } = sending.sender;
+    const work = () => this.leave(move).then(() => this.#becomeCopies(move, copied));
+    sending.unwanted = this.#options.replication.beforeRunBack(guest, move, work) ? [] : copied;
+  }
+
+  async #becomeCopies({ guest }: Move, volumes: readonly VolumeRef[]): Promise<void> {
+    for (const ref of volumes)
+      try {
+        await incomingOf(this.#options, ref).leave(ref);
+      } catch (error) {
+        const why = classify(error).message;
+        this.#options.log.warn({ guest, volume: ref.volume }, `the old disk is no copy until the next run: ${why}`);
+      }
   }
 
   async receive(move: Move, guest: Guest, setup: unknown): Promise<void> {

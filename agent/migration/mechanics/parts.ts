@@ -26,7 +26,7 @@ export interface LiveParts {
   readonly media: Pick<GuestMedia, "image" | "seeds">;
   readonly replication: Pick<
     NodeReplication,
-    "abortReceives" | "arrivedLive" | "claimForMove" | "clientFor" | "sendRunning" | "serveChannels"
+    "abortReceives" | "arrivedLive" | "beforeRunBack" | "claimForMove" | "clientFor" | "sendRunning" | "serveChannels"
   >;
 }
 
@@ -60,6 +60,16 @@ export function carriedVolumes({ storages }: LiveParts, guest: Guest, { definiti
   return { copied, whole };
 }
 
+/** A machine gets no way into another host's networks that its Guest does not name. @throws QuorateError LiveUnavailable */
+export function requireNamedNetworks({ spec }: Guest, { definition }: RunningMachine): void {
+  for (const { name, bridge, vlan } of definition.spec.networks ?? [])
+    if (!spec.machine?.networks?.some((named) => named.bridge === bridge && named.vlan === vlan))
+      throw new QuorateError(
+        "LiveUnavailable",
+        `its spec lacks the bridge or VLAN that network "${name}" runs with; restart it first`,
+      );
+}
+
 /** Such a volume has no copies, and what another node has of it counts for nothing. */
 export function beginsEmpty({ spec }: Guest, { volume, storage }: VolumeRef): boolean {
   return (spec.volumes ?? []).some(
@@ -89,7 +99,11 @@ export function knownGuest({ guest, node }: LiveParts, name: string): Guest {
 }
 
 /** Disks are flushed while the guest stands still. That is quick only if the page cache holds little. */
-export async function keepFlushed({ host, clock }: LiveParts, paths: readonly string[], signal: AbortSignal): Promise<void> {
+export async function keepFlushed(
+  { host, clock }: LiveParts,
+  paths: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   while (paths.length > 0 && !signal.aborted) {
     for (const path of paths) await flushDisk(host, path);
     await clock.sleep(FLUSH_EVERY_MS, signal).catch(() => {});

@@ -13,9 +13,12 @@ import { flushDisk } from "../../host/index.ts";
 import type { Channel } from "../../replication/index.ts";
 import type { Move } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
-import { keepFlushed, type LiveParts, type Setup } from "./parts.ts";
+import { keepFlushed, type LiveParts, requireNamedNetworks, type Setup } from "./parts.ts";
 
 const SEED_BYTES = 4 * 1024 * 1024;
+/** Nothing else is done about the guest here meanwhile, so each wait has an end. */
+const IMAGE_WITHIN_MS = 120_000;
+const COMPLETE_WITHIN_MS = 10_000;
 
 /** The target's side of one migration. */
 export class Receiver {
@@ -56,7 +59,9 @@ export class Receiver {
 
   /** The source asks for this when all its writes were answered. */
   async complete(): Promise<void> {
-    const completed = this.#prepared().completed(this.#ended.signal);
+    const completed = this.#prepared().completed(
+      AbortSignal.any([this.#ended.signal, AbortSignal.timeout(COMPLETE_WITHIN_MS)]),
+    );
     this.#flushing.abort();
     await Promise.all([completed, this.#flushed, ...this.#paths.map((path) => flushDisk(this.#parts.host, path))]);
     this.#ended.signal.throwIfAborted();
@@ -90,6 +95,10 @@ export class Receiver {
   /** Whatever the source says, the machine gets the unit, the user and the volumes of the admitted guest. */
   #ofThisGuest(machine: RunningMachine): RunningMachine {
     const guest = this.#guest;
+    const numbers = [machine.memoryBytes, ...Object.values(machine.sizes), ...Object.values(machine.mtus)];
+    if (!numbers.every((number) => Number.isSafeInteger(number) && number > 0))
+      throw new QuorateError("ProtocolError", `${this.move.source} describes a machine with sizes that are none`);
+    requireNamedNetworks(guest, machine);
     const { name, uid = "" } = guest.metadata;
     const vmid = vmidOf(guest);
     const volumes = machine.definition.volumes.map((volume) => ({ ...volume, vmid }));
@@ -109,12 +118,14 @@ export class Receiver {
 
   /** Waits while the image is on its way to this node. */
   async #image(name: string): Promise<string> {
-    for (;;) {
+    const { clock, media, node } = this.#parts;
+    for (const until = clock.elapsedMs() + IMAGE_WITHIN_MS; ; await clock.sleep(1_000, this.#ended.signal)) {
       try {
-        return await this.#parts.media.image(name);
+        return await media.image(name);
       } catch (error) {
-        if (!(error instanceof StartRefused) || error.cause !== undefined) throw error;
-        await this.#parts.clock.sleep(1_000, this.#ended.signal);
+        if (!(error instanceof StartRefused)) throw error;
+        if (error.cause !== undefined || clock.elapsedMs() >= until)
+          throw new QuorateError("LiveUnavailable", `its CD is not on ${node}: ${error.message}`);
       }
     }
   }

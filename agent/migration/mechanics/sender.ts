@@ -9,14 +9,16 @@ import { carriedVolumes, incomingOf, keepFlushed, type LiveParts, type Setup, st
 
 /** Beyond its limit of downtime, a guest waits this long for the target. Then the move fails. */
 const PAUSE_MARGIN_MS = 10_000;
+const LONG_RUN_MS = 30_000;
+const MOST_RUNS = 3;
 
 /** The source's side of one move. */
 export class Sender {
+  readonly guest: Guest;
   /** The volumes that its replication run has sent. */
   copied: readonly VolumeRef[] = [];
   readonly #parts: LiveParts;
   readonly #move: Move;
-  readonly #guest: Guest;
   readonly #options: SendOptions;
   readonly #ended = new AbortController();
   readonly #paused = new AbortController();
@@ -27,7 +29,7 @@ export class Sender {
   constructor(parts: LiveParts, move: Move, guest: Guest, options: SendOptions) {
     this.#parts = parts;
     this.#move = move;
-    this.#guest = guest;
+    this.guest = guest;
     this.#options = options;
   }
 
@@ -69,11 +71,9 @@ export class Sender {
     };
     await this.#claim(signal);
     reached("claimed");
-    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.#guest, machine);
-    using source = await drivers.live.begin(key, carried, signal);
+    const { source: begun, versions } = await this.#begin(key, signal);
+    using source = begun;
     const { machine } = source;
-    this.copied = carried(machine).copied;
-    const versions = await this.#replicate(machine, signal);
     reached("replicated");
     await drivers.live.reserve(key);
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
@@ -102,6 +102,22 @@ export class Sender {
     log.info({ guest: key.name, target: this.#move.target, bytes: this.#bytes, afterMs }, "disks and memory are sent");
   }
 
+  /** A failover during the migration goes on from the snapshot of its last run. So a long run is followed by a shorter one. */
+  async #begin(key: { namespace: string; name: string }, signal: AbortSignal) {
+    const { drivers, clock } = this.#parts;
+    const carried = (machine: RunningMachine) => carriedVolumes(this.#parts, this.guest, machine);
+    for (let run = 1; ; run++) {
+      using held = new DisposableStack();
+      const source = held.use(await drivers.live.begin(key, carried, signal));
+      this.copied = carried(source.machine).copied;
+      const beganAt = clock.elapsedMs();
+      const versions = await this.#replicate(source.machine, signal);
+      if (run < MOST_RUNS && clock.elapsedMs() - beganAt > LONG_RUN_MS) continue;
+      held.move();
+      return { source, versions };
+    }
+  }
+
   async #claim(signal: AbortSignal): Promise<void> {
     for (;;) {
       const release = this.#parts.replication.claimForMove(this.#move.guest, this.#move.target);
@@ -120,7 +136,8 @@ export class Sender {
       const states = await inspectVolumes(this.copied, (ref) => storageOf(this.#parts, ref));
       return states.map(({ versions }) => versions.findLast(({ job }) => job !== undefined)?.id);
     };
-    const [before, expected] = await Promise.all([newest(), this.#bytesWithoutCopy()]);
+    const [before, lacking] = await Promise.all([newest(), this.#bytesWithoutCopy()]);
+    const expected = this.#bytes.run + lacking;
     const onBytes = (bytes: number) => {
       this.#bytes.run += bytes;
       this.#tell("Disks", Math.max(0, expected - this.#bytes.run) + memoryBytes);
@@ -128,7 +145,7 @@ export class Sender {
     onBytes(0);
     const limit = limits.bytesPerSecond === undefined ? {} : { bytesPerSecond: limits.bytesPerSecond };
     const how = { way: wayOf(limits), onBytes, ...limit };
-    await this.#parts.replication.sendRunning(this.#guest, this.#move.target, signal, how);
+    await this.#parts.replication.sendRunning(this.guest, this.#move.target, signal, how);
     const after = await newest();
     const versions = this.copied.map(({ volume }, i) => {
       const id = after[i];
@@ -142,9 +159,9 @@ export class Sender {
   /** For the progress. The size of a difference is not known beforehand. */
   async #bytesWithoutCopy(): Promise<number> {
     const { replication, storages } = this.#parts;
-    const volumes = storages.localVolumes(this.#guest);
+    const volumes = storages.localVolumes(this.guest);
     if (volumes.length === 0) return 0;
-    const client = await replication.clientFor(this.#guest, this.#move.target, wayOf(this.#options.limits));
+    const client = await replication.clientFor(this.guest, this.#move.target, wayOf(this.#options.limits));
     const copies = await client.session(() => client.describe(volumes), this.#ended.signal);
     const lacking = this.copied.filter((ref) => copies.some(({ id, exists }) => id.volume === ref.volume && !exists));
     const sizes = await Promise.all(lacking.map((ref) => incomingOf(this.#parts, ref).usedBytes(ref)));
@@ -165,7 +182,7 @@ export class Sender {
     return {
       sentBytes: () => this.#sent,
       open: async (stream) => {
-        const client = await replication.clientFor(this.#guest, this.#move.target, wayOf(limits));
+        const client = await replication.clientFor(this.guest, this.#move.target, wayOf(limits));
         const channel = await client.channel({ migration: this.#move.uid, stream }, signal);
         if (signal.aborted) channel.close();
         signal.addEventListener("abort", () => channel.close());

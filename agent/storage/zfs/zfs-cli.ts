@@ -91,6 +91,20 @@ export class ZfsCli {
     }
   }
 
+  async rollBack(snapshot: string, attempt = 1): Promise<void> {
+    try {
+      await this.change("rollback", snapshot);
+    } catch (error) {
+      const { message } = classify(error);
+      // After the rollback, userland ZFS drops the kernel's caches, which a container may not. They hold nothing of a dataset that is not mounted.
+      if (message.includes("drop_caches failed")) return;
+      // It also ends an unmount some moments late.
+      if (attempt === BUSY_ATTEMPTS || !message.includes("I/O error")) throw error;
+      await delay(BUSY_PAUSE_MS);
+      await this.rollBack(snapshot, attempt + 1);
+    }
+  }
+
   /** Sets those of the properties that the dataset does not have as its own yet. */
   async set(dataset: string, has: Properties | undefined, wanted: Settings): Promise<void> {
     const words = Object.entries(wanted)

@@ -13,7 +13,6 @@ import { requireNothingOfItsOwn } from "./zfs-stream.ts";
 
 /** On a copy: the GUID of the snapshot after which its content counts for nothing. */
 const INCOMING_PROPERTY = "dev.quorate:incoming";
-const UNMOUNTED_MS = 1_000;
 
 /** Makes a copy this node's own, with the data that it has. */
 type TakeOver = (id: VolumeId, guest: string | undefined) => Promise<unknown>;
@@ -57,9 +56,7 @@ export class ZfsIncoming implements IncomingCopies {
     if (own === undefined || base === undefined) return;
     if (own.get("mounted")?.value === "yes") await zfs.change("unmount", dataset);
     // It fails rather than destroy a snapshot that somebody has taken since. The next run keeps that as a branch.
-    const rollBack = () => zfs.change("rollback", `${dataset}@${base.name}`);
-    // Userland ZFS ends an unmount some moments late, and meanwhile answers with an I/O error.
-    await rollBack().catch(() => systemClock.sleep(UNMOUNTED_MS).then(rollBack));
+    await zfs.rollBack(`${dataset}@${base.name}`);
     // Only now: `activate` looks for the mark on writable copies alone.
     await format.close(dataset, (await zfs.own(dataset)) ?? own);
     await zfs.change("inherit", INCOMING_PROPERTY, dataset);

@@ -196,7 +196,7 @@ export class ZfsReplication implements ReplicationStorage {
       const message = `${this.#of(id)}: ${kept.join(", ")} is held by somebody else; not rolled back over it`;
       throw new QuorateError("Locked", message);
     }
-    await this.#zfs.change("rollback", `${this.#of(id)}@${base.name}`);
+    await this.#zfs.rollBack(`${this.#of(id)}@${base.name}`);
   }
 
   async branchOff(id: VolumeId, job: JobId, to: VersionRef, wallMs: number, ranElsewhere = false): Promise<string> {

@@ -1,9 +1,10 @@
 /** A machine as it runs. The target of a migration is built from this: the spec, the bridges and the images may have changed since the start. */
+import { stateVolumes } from "../../../../crds/index.ts";
 import { QuorateError } from "../../../../lib/errors.ts";
 import type { VolumeId } from "../../../storage/index.ts";
 import { nodeName } from "../device-args.ts";
 import type { Replica } from "../launch.ts";
-import { losesPages } from "../qemu-args.ts";
+import { losesPages, UEFI_VARIABLES_NODE } from "../qemu-args.ts";
 import { diskVolumes, type Machine } from "../shape.ts";
 import type { MigrationMonitor } from "./monitor.ts";
 
@@ -49,18 +50,25 @@ export async function sizesOf(qmp: MigrationMonitor, guest: Machine): Promise<Re
   type Node = { "node-name": string; image: { "virtual-size": number } };
   const nodes = await qmp.run<Node[]>("query-named-block-nodes", { flat: true });
   return Object.fromEntries(
-    (guest.spec.hardware?.devices ?? []).flatMap((device) => {
-      const node = nodes.find((each) => each["node-name"] === nodeName(device));
-      return node === undefined ? [] : [[device.name, node.image["virtual-size"]]];
+    blockNodes(guest).flatMap(({ name, node }) => {
+      const found = nodes.find((each) => each["node-name"] === node);
+      return found === undefined ? [] : [[name, found.image["virtual-size"]]];
     }),
   );
 }
 
-/** The block nodes of those of these volumes that are disks. UEFI variables and the TPM's state travel with the memory. */
+/** The block nodes of these volumes. The TPM's state has none, and travels with the memory. */
 export function diskNodes({ definition, sizes }: RunningMachine, volumes: readonly VolumeId[]): DiskNode[] {
-  return (definition.spec.hardware?.devices ?? [])
+  return blockNodes(definition)
     .filter(({ name }) => volumes.some(({ volume }) => name === `volume/${volume}`))
-    .map((device) => ({ node: nodeName(device), size: sizes[device.name] ?? 0 }));
+    .map(({ name, node }) => ({ node, size: sizes[name] ?? 0 }));
+}
+
+/** The memory's stream has the UEFI variables too. But the target stores them only when it resumes, and it may have to boot instead. */
+function blockNodes({ spec }: Machine): { name: string; node: string }[] {
+  const { uefi } = stateVolumes(spec);
+  const devices = (spec.hardware?.devices ?? []).map((device) => ({ name: device.name, node: nodeName(device) }));
+  return uefi === undefined ? devices : [...devices, { name: `volume/${uefi}`, node: UEFI_VARIABLES_NODE }];
 }
 
 export interface DiskNode {
