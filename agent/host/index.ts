@@ -3,6 +3,7 @@
 export { BLOCK_BYTES, differingBlocks } from "./differing-blocks.ts";
 export { suitsDirectIo } from "./direct-io.ts";
 export { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
+export { flushDisk } from "./flush-disk.ts";
 export { foldersBehind } from "./folders.ts";
 export {
   CommandError,
@@ -36,4 +37,3 @@ export {
 } from "./systemd.ts";
 export { acceptNoFollow, connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
 export { writeDifferences } from "./write-differences.ts";
-export { flushDisk } from "./flush-disk.ts";
