@@ -391,7 +391,7 @@ for (const kind of ["btrfs", "zfs-fuse"])
       await assertUnharmed(n2);
     });
 
-    test("a target that hangs ends the move, and the guest writes on meanwhile", async () => {
+    test("a target that hangs ends the move, and the guest goes on", async () => {
       await start();
       const move = moveOf(n1, n2);
       const inMemory = Promise.withResolvers();
@@ -401,7 +401,6 @@ for (const kind of ["btrfs", "zfs-fuse"])
       await inMemory.promise;
       const [{ pid }] = await n2.drivers.states([definition()]);
       process.kill(pid, "SIGSTOP");
-      await writesOn(n1);
       await failed;
       await n1.mechanics.takeBack(move);
       await assertUnharmed(n1);

@@ -82,21 +82,21 @@ export class Sender {
     // QEMU flushes them itself, and hears of their errors.
     keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
     reached("prepared");
+    const longestPauseMs = downtimeMs + PAUSE_MARGIN_MS;
     const done = new AbortController();
     const onStop = () => {
       this.#pausedAt = clock.elapsedMs();
       this.#paused.abort();
       reached("paused");
       this.#tell("Switchover", 0);
-      const waitMs = downtimeMs + PAUSE_MARGIN_MS;
-      const why = `the switchover did not end within ${waitMs} ms; check the migration network and the target's storage`;
-      clock.sleep(waitMs, done.signal).then(
+      const why = `the switchover did not end within ${longestPauseMs} ms; check the migration network and the target's storage`;
+      clock.sleep(longestPauseMs, done.signal).then(
         () => this.#ended.abort(new QuorateError("Stalled", why)),
         () => {},
       );
     };
     const onProgress = (phase: Progress["phase"], left: number) => this.#pausedAt ?? this.#tell(phase, left);
-    await source.copy({ relay: this.#relay(), downtimeMs, onStop, onProgress, signal }).finally(() => done.abort());
+    await source.copy({ relay: this.#relay(), downtimeMs, longestPauseMs, onStop, onProgress, signal }).finally(() => done.abort());
     this.#tell("Switchover", 0);
     reached("sent");
     log.info({ guest: key.name, target: this.#move.target, bytes: this.#bytes, afterMs }, "disks and memory are sent");

@@ -17,6 +17,7 @@ export interface MigrationInfo {
 
 /** The QMP connection of one migration. Events only shorten its waits: the state is always asked for. */
 export class MigrationMonitor implements Disposable {
+  timeoutMs = TIMEOUT_MS;
   onEvent: (event: QmpEvent) => void = () => {};
   readonly #clock: Clock;
   #qmp: QmpClient | undefined;
@@ -39,7 +40,7 @@ export class MigrationMonitor implements Disposable {
   }
 
   readonly run = async <T = unknown>(command: string, args?: Readonly<Record<string, unknown>>): Promise<T> =>
-    (await this.#qmp?.command(command, args, TIMEOUT_MS)) as T;
+    (await this.#qmp?.command(command, args, this.timeoutMs)) as T;
 
   async runState(): Promise<string> {
     return (await this.run<{ status: string }>("query-status")).status;

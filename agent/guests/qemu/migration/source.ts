@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { Clock } from "../../../../lib/clock.ts";
-import { QuorateError } from "../../../../lib/errors.ts";
+import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { acceptNoFollow, type Host } from "../../../host/index.ts";
 import { runtimeFolder } from "../../names.ts";
 import { limitWrites } from "../write-limits.ts";
@@ -23,6 +23,7 @@ export interface Relay {
 export interface CopyOptions {
   readonly relay: Relay;
   readonly downtimeMs: number;
+  readonly longestPauseMs: number;
   readonly onProgress: (phase: "Disks" | "Memory", remainingBytes: number) => void;
   /** The guest stands still from now on. */
   readonly onStop: () => void;
@@ -51,6 +52,18 @@ export class MigrationSource implements Disposable {
 
   /** Resolves when the machine stands still, and has sent everything. */
   async copy(options: CopyOptions): Promise<void> {
+    // QEMU waits for writes to a silent target with the guest halted, and before it tells of a pause. Only closing the sockets ends that.
+    this.#qmp.timeoutMs = options.longestPauseMs;
+    try {
+      await this.#copy(options);
+    } catch (cause) {
+      const { reason, message } = classify(cause);
+      if (reason !== "NoAnswer" || !message.includes("no answer to")) throw cause;
+      throw new QuorateError("Stalled", `${message}; check the migration network and the target's storage`, { cause });
+    }
+  }
+
+  async #copy(options: CopyOptions): Promise<void> {
     const { relay, downtimeMs, onStop, signal } = options;
     const qmp = this.#qmp;
     const { held, whole } = this.#disks;
