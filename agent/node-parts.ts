@@ -166,6 +166,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   const replication = replicate({
     ...{ ...options, caches, storages, drivers, guests },
     isAtRest: (guest) => owner.isAtRest(guest),
+    isArriving: (name): boolean => moves.incoming().includes(name),
     report: () => inventory.flush(),
   });
   const snapshots = snapshotParts(options, { caches, storages, drivers, guests, replication }, () => owner);
