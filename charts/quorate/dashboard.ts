@@ -134,7 +134,7 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
     graph(
       "Failover time",
       8,
-      "From the last sign of a host until its guest runs elsewhere, since this controller leads.",
+      "From when a host was last a member, some seconds after its fault, until its guest runs elsewhere. Of all failovers since this controller leads.",
       {
         Mean: mean("quorate_ha_recovery_seconds"),
         "90th percentile": "histogram_quantile(0.9, sum by (le) (quorate_ha_recovery_seconds_bucket{IN}))",

@@ -110,12 +110,10 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     );
     const flags =
       "--image debian-13 --memory 512Mi --disk 2Gi --storage trees --node n3 --bridge br0 --user ops --password-stdin";
-    const created = installed.startPlugin(["create", "guest", "debian", ...flags.split(" ")], {
+    await installed.startPlugin(["create", "guest", "debian", ...flags.split(" ")], {
       input: `${PASSWORD}\n`,
-      timeout: 2 * BOOT_MS,
     });
-    created.catch((error) => console.log(String(error)));
-    undo.defer(() => void created.kill());
+    await installed.plugin("start", "debian");
     for (const name of Object.keys(TINY)) await installed.untilRunning(name, 180_000);
     await sees(/[34] running/, ".tiles");
     assert.match((await kubectl("__complete", "quorate", "why", "-n", "lab", "we")).stdout, /^web1\nweb2\n:4$/);

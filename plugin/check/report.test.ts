@@ -16,7 +16,7 @@ describe("the networks in kubectl quorate check", () => {
       n2: host("10.6.0.2/24", "172.17.0.1/16"),
       n3: "no agent",
     });
-    assert.match(n1, /^n1 true Warning: all hosts share only 10\.6\.0\.0\/24;/);
+    assert.match(n1, /^n1 true Warning: all hosts are only in 10\.6\.0\.0\/24;/);
     assert.equal(n3, "n3 false Missing: no agent");
     assert.match(
       said({ n1: host("10.6.0.1/24", "fd00::1/64"), n2: host("10.6.0.2/24", "fd00::2/64") })[0],

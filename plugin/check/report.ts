@@ -55,10 +55,11 @@ function shared(host: HostCheck, all: readonly HostCheck[]): Finding {
     return !found.includes(undefined) && new Set(found).size === all.length;
   });
   const check = "networks";
-  if (networks.length >= 2) return { check, result: "OK", message: `all hosts are in ${networks.join(", ")}` };
+  const who = all.length === 1 ? "it is" : "all hosts are";
+  if (networks.length >= 2) return { check, result: "OK", message: `${who} in ${networks.join(", ")}` };
   const message =
     networks.length === 1
-      ? `all hosts share only ${networks[0]}; add a second network, over another switch`
+      ? `${who} only in ${networks[0]}; add a second network, over another switch`
       : "the hosts share no network; give each ClusterNode its address in spec.links, and the hosts routes to each other";
   return { check, result: "Warning", message };
 }

@@ -123,7 +123,6 @@ export interface GuestList {
 
 /** A move, a replication run, a backup or a restore. */
 export interface Transfer {
-  readonly key: string;
   readonly guest: string;
   readonly what: string;
   readonly state: Badge;
@@ -205,7 +204,9 @@ export interface FailoverView {
   readonly kind: "failover";
   readonly title: string;
   readonly time: string;
-  readonly svg: string;
+  /** The timeline, for wide and for narrow screens. */
+  readonly svgs: readonly [wide: string, narrow: string];
+  readonly notes: readonly string[];
   readonly guests: readonly {
     readonly name: string;
     readonly to: string;

@@ -186,6 +186,9 @@ describe("kubectl quorate ui in Chromium", { skip }, () => {
     await click("Run now", "dialog");
     await sees("web1.n2: asked to run now", ".toast");
     assert.ok((await admin.get(REPLICATION_JOBS, { namespace, name: "web1.n2" })).spec.runNow);
+    await click("Restart");
+    await click("Restart", "dialog");
+    await sees("web1: is to be restarted", ".toast");
     await click("Move");
     await sees("kubectl quorate migrate web1 n2 -n lab", "dialog");
     await click("Move", "dialog");

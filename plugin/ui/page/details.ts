@@ -67,9 +67,10 @@ export function activity({ transfers, events }: Activity): Content {
   ];
 }
 
-export function failover({ title, time, svg, guests, holds, steps, commands }: FailoverView): Content {
+export function failover({ title, time, svgs, notes, guests, holds, steps, commands }: FailoverView): Content {
   // As an image, an SVG can run no script and load nothing.
-  const picture = el("img", { src: `data:image/svg+xml,${encodeURIComponent(svg)}`, alt: `Timeline: ${title}` });
+  const [wide, narrow] = svgs.map((svg) => `data:image/svg+xml,${encodeURIComponent(svg)}`);
+  const picture = [el("source", { media: "(width < 700px)", srcset: narrow }), el("img", { src: wide, alt: `Timeline: ${title}` })];
   const verdict = badge(
     holds ? { text: "The proof holds", tone: "good" } : { text: "The proof does not hold", tone: "bad" },
   );
@@ -81,7 +82,7 @@ export function failover({ title, time, svg, guests, holds, steps, commands }: F
   ];
   return [
     heading("Last failover", [verdict, note(age(time))]),
-    card(title, el("div.timeline", { tabIndex: 0 }, picture)),
+    card(title, el("picture.timeline", picture), note(notes.join(" "))),
     el(
       "div.columns",
       card(

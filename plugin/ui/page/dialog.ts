@@ -43,9 +43,8 @@ function Confirmation({ action, dialog }: { action: Action; dialog: HTMLDialogEl
     toast(outcome);
   };
   const onInput = (event: Event) => setInput((event.target as HTMLInputElement).value);
-  const options = choices?.map(({ value, note }) =>
-    el("option", { value }, note === "" ? value : `${value} (${note})`),
-  );
+  const options = choices?.map(({ value }) => el("option", { value }, value));
+  const remark = choices?.find(({ value }) => value === input)?.note;
   const field = options ? el("select", { value: input, onInput }, options) : el("input", { value: input, onInput });
   const words =
     input === "" ? action.command.replace(/ --\S+ \{\}/, "") : action.command.replace("{}", () => shellWord(input));
@@ -54,7 +53,7 @@ function Confirmation({ action, dialog }: { action: Action; dialog: HTMLDialogEl
     { onSubmit },
     el("h2", { id: "dialog-title" }, `${label}: ${name}`),
     el("p", effect),
-    inputLabel && el("label", inputLabel, field),
+    inputLabel && el("label", inputLabel, field, remark && el("span.note", remark)),
     command(words),
     refusal && el("p.banner.bad", { role: "alert" }, refusal),
     el(

@@ -75,8 +75,10 @@ function Command({ text }: { text: string }): VNode {
       () => setCopied(text),
       () => setCopied(""),
     );
+  // A line would break after the hyphen of a flag.
+  const words = text.split(" ").map((word, index) => [index > 0 && " ", el("span", word)]);
   const button = { type: "button", onClick, "aria-label": "Copy the command" };
-  return el("div.command", el("code", text), el("button.quiet", button, copied === text ? "Copied" : "Copy"));
+  return el("div.command", el("code", words), el("button.quiet", button, copied === text ? "Copied" : "Copy"));
 }
 
 interface TableProps<T> {

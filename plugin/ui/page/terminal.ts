@@ -9,6 +9,7 @@ export function viewerIn(box: HTMLElement): Viewer {
   const terminal = new Terminal({
     fontFamily: getComputedStyle(box).getPropertyValue("--mono"),
     fontSize: 14,
+    lineHeight: 1.15,
     scrollback: 5_000,
     theme: { background: "#0b0e14" },
     // A guest may print links, but not lead the user anywhere.

@@ -12,7 +12,6 @@ import {
 import { EVENTS, type Event, ForbiddenError } from "../../../kube/index.ts";
 import { bytes, progressText } from "../../age.ts";
 import { timeOfEvent } from "../../cluster-view.ts";
-import { outcomeOf } from "../../show-replication.ts";
 import type { Activity, EventRow, Meter, Transfer } from "../model.ts";
 import { all, badgeOf, joined, newestFirst, type Scene } from "./scene.ts";
 
@@ -60,7 +59,6 @@ function ofMove(migration: Migration): Transfer {
   const { state = "Pending", phase, mode, sourceNodeName: from, downtimeMilliseconds: pause } = status;
   const isOver = state === "Succeeded" || state === "Failed";
   return {
-    key: `move/${metadata.name}`,
     guest: spec.guestName,
     what: joined([mode === "Live" ? "Live move" : "Move", from && `from ${from}`, `to ${spec.targetNodeName}`], " "),
     state: isOver ? badgeOf(state) : { text: PHASES[phase ?? ""] ?? phase ?? state, tone: "busy" },
@@ -74,11 +72,10 @@ function ofMove(migration: Migration): Transfer {
 }
 
 function ofStore(object: Backup | Restore, guest: string, what: string): Transfer {
-  const { kind, metadata, status = {} } = object;
+  const { metadata, status = {} } = object;
   const { phase = "Pending" } = status;
   const { addedBytes, dataTime } = object.kind === "Backup" ? (object.status ?? {}) : {};
   return {
-    key: `${kind}/${metadata.name}`,
     guest,
     what,
     state: hasEnded(object) ? badgeOf(phase) : { text: phase, tone: "busy" },
@@ -91,17 +88,17 @@ function ofStore(object: Backup | Restore, guest: string, what: string): Transfe
   };
 }
 
-function ofRun(job: ReplicationJob): Transfer {
-  const { metadata, spec, status = {} } = job;
-  const { outcome = "Interrupted", startTime, completionTime } = status.lastRun ?? {};
+function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
+  const { outcome = "Interrupted", startTime, completionTime, bytes: sent = 0, full, message = "" } = status.lastRun ?? {};
+  const result = outcome === "Succeeded" ? `${bytes(sent)}${full ? ", in full" : " of changes"}` : message;
   const runs = status.state === "Running";
   return {
-    key: `run/${metadata.name}`,
     guest: spec.guestName,
-    what: `Replication to ${status.targetNodeName ?? spec.targetNodeName}`,
+    // The job may have turned round since its last run.
+    what: runs ? `Replication to ${status.targetNodeName ?? spec.targetNodeName}` : `Replication ${metadata.name}`,
     state: runs ? { text: "Running", tone: "busy" } : badgeOf(outcome),
     time: runs ? (status.lastAttemptTime ?? startTime) : (completionTime ?? startTime),
-    detail: runs ? "" : (outcomeOf(job)?.slice(`${metadata.name}: `.length) ?? ""),
+    detail: runs ? "" : result,
     progress: runs ? meterOf(status.progress) : undefined,
   };
 }

@@ -18,6 +18,7 @@ export async function failoverView({ objects, cluster, kubectl }: Scene): Promis
     return { kind: "missing", title: "No failover is on record", message };
   }
   const picture = failoverPicture(facts);
+  const draw = (width: number) => drawSvg({ ...picture, title: "", notes: [], width });
   const ages = new Map(
     cluster.resources.map(({ metadata, status }) => [metadata.name, status?.lastFailover?.ageOfDataSeconds]),
   );
@@ -25,7 +26,8 @@ export async function failoverView({ objects, cluster, kubectl }: Scene): Promis
     kind: "failover",
     title: picture.title,
     time: new Date(facts.fencedMs).toISOString(),
-    svg: drawSvg({ ...picture, title: "", width: 1160 }),
+    svgs: [draw(1160), draw(480)],
+    notes: picture.notes,
     guests: facts.guests.map(({ name, target, runsMs }) => {
       const age = ages.get(name);
       return {

@@ -11,14 +11,16 @@ const HA_STATES: Readonly<Record<string, Badge>> = {
   Error: { text: "Error", tone: "bad" },
 };
 
-export function guestState({ exists, state, ha, unconfirmedSince, targetNodeName, reason }: GuestReport): Badge {
+export function guestState(report: GuestReport): Badge {
+  const { exists, state, ha, runStrategy, unconfirmedSince, targetNodeName, reason } = report;
   if (!exists) return { text: "No Guest", tone: "bad" };
   const ofHa = HA_STATES[ha?.state ?? ""];
   if (ofHa !== undefined) return ofHa;
   if (unconfirmedSince !== undefined) return badgeOf("Unknown");
   if (targetNodeName !== undefined) return { text: "Moving", tone: "warn" };
   if (state === "Running" && reason !== undefined) return { text: "Not ready", tone: "warn" };
-  return badgeOf(state ?? "Pending");
+  const isToRun = ha === undefined ? runStrategy === "Always" : ha.requestedState === "Started";
+  return state === "Stopped" && isToRun ? { text: "To be started", tone: "warn" } : badgeOf(state ?? "Pending");
 }
 
 export async function guestRows(scene: Scene, only: (guest: GuestReport) => boolean = () => true): Promise<GuestRow[]> {
@@ -31,8 +33,9 @@ export async function guestRows(scene: Scene, only: (guest: GuestReport) => bool
     .sort((a, b) => byNumber(a.name, b.name));
 }
 
+/** Another cluster may share the store, and have a guest of the same name. */
 export function isRestorable({ spec, status }: Backup): boolean {
-  return status?.phase === "Completed" && spec.state !== "Discarded";
+  return status?.phase === "Completed" && spec.state !== "Discarded" && status.origin === undefined;
 }
 
 /** A job to the guest's own node has nothing to do. */

@@ -42,7 +42,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
   return {
     kind: "guest",
     row,
-    facts: guest === undefined ? [] : guestFacts(scene, guest, why),
+    facts: guest === undefined ? [] : guestFacts(scene, guest, row, why),
     problems: problemsOf(scene, (problem) => isIts(problem.kind, problem.name)),
     reasons: why.reasons,
     verdicts: (why.ha?.nodes ?? [])
@@ -64,7 +64,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
   };
 }
 
-function guestFacts({ cluster }: Scene, guest: Guest, { ha }: WhyReport): Facts {
+function guestFacts({ cluster }: Scene, guest: Guest, { size }: GuestRow, { ha }: WhyReport): Facts {
   const { spec, status = {}, metadata } = guest;
   const node = cluster.nodes.find((each) => each.metadata.name === status.nodeName);
   const usage =
@@ -73,8 +73,8 @@ function guestFacts({ cluster }: Scene, guest: Guest, { ha }: WhyReport): Facts 
   return factsOf({
     Kind: joined([status.kind, status.vmid !== undefined && `vmid ${status.vmid}`]),
     Addresses: status.addresses?.join(", "),
-    CPU: joined([String(spec.resources.cpu), usage && `${(usage.cpuMillicores / 1000).toFixed(2)} in use`]),
-    Memory: joined([spec.resources.memory, usage && `${bytes(usage.memoryBytes)} in use`]),
+    Size: size,
+    "Load on its host": usage && `${(usage.cpuMillicores / 1000).toFixed(2)} CPU, ${bytes(usage.memoryBytes)}`,
     Disks: spec.volumes?.map(({ name, size, storageName }) => `${name}: ${size} on ${storageName}`).join("\n"),
     Networks: spec.machine?.networks
       ?.map(({ name, bridge, vlan }) => joined([`${name}: ${bridge}`, vlan !== undefined && `VLAN ${vlan}`]))
@@ -175,9 +175,10 @@ async function actionsOf(scene: Scene, guest: Guest, row: GuestRow, { ha }: WhyR
   const hasDisks = (guest.spec.volumes ?? []).length > 0 && node !== undefined;
   const verdicts = new Map(ha?.nodes.map((each) => [each.node, each]));
   const isBarred = (host: string) => Number(verdicts.get(host)?.possible === false);
+  const remarkOn = (host: string) => (verdicts.has(host) ? `For HA: ${verdicts.get(host)?.verdict}` : "");
   const hosts = scene.status.nodes
     .filter((host) => host.name !== node && host.state === "Online")
-    .map((host) => ({ value: host.name, note: verdicts.get(host.name)?.verdict ?? "" }))
+    .map((host) => ({ value: host.name, note: remarkOn(host.name) }))
     .sort((a, b) => isBarred(a.value) - isBarred(b.value) || byNumber(a.value, b.value));
   const stores = scene.safeguards
     .filter(({ kind }) => kind === "BackupStore")

@@ -1,4 +1,4 @@
-import { type ClusterNodeStatus, findCondition } from "../../../crds/index.ts";
+import { type ClusterNodeStatus, DRAINED, findCondition } from "../../../crds/index.ts";
 import { bytes, duration } from "../../age.ts";
 import { notFound } from "../../failures.ts";
 import type { GuestReport, NodeReport } from "../../reports.ts";
@@ -20,9 +20,14 @@ export function hostsOf({ status, cluster }: Scene): Host[] {
     .sort((a, b) => byNumber(a.name, b.name));
 }
 
+/** HA says so some seconds before its agent counts as silent. */
+export function isLost({ state }: NodeReport): boolean {
+  return state === "Unknown" || state === "Fence" || state === "Gone";
+}
+
 function hostOf(node: NodeReport, status: ClusterNodeStatus | undefined, guests: readonly GuestReport[]): Host {
   const { cpu, memoryBytes } = status?.capacity ?? {};
-  const usage = node.agent.ready === false ? undefined : status?.usage;
+  const usage = node.agent.ready === false || isLost(node) ? undefined : status?.usage;
   const cores = usage?.cpuMillicores === undefined ? undefined : usage.cpuMillicores / 1000;
   const rank = ({ tone }: Badge) => WORST_FIRST.indexOf(tone);
   return {
@@ -54,7 +59,7 @@ function meter(
   if (!total) return { share: undefined, text: "not reported" };
   return used === undefined
     ? { share: undefined, text: whole }
-    : { share: Math.min(1, used / total), text: `${format(used)} of ${whole}` };
+    : { share: Math.min(1, used / total), text: `${format(Math.min(used, total))} of ${whole}` };
 }
 
 /** @throws QuorateError ClusterNodeNotFound */
@@ -73,6 +78,7 @@ export async function hostView(scene: Scene, name: string): Promise<HostView> {
     kind: "host",
     host: hostOf(report, node.status, status.guests.filter(isHere)),
     facts: factsOf({
+      Drained: findCondition(node, DRAINED)?.message,
       Addresses: report.addresses.join(", "),
       "Links up": report.linksUp,
       "Node id": report.nodeId,

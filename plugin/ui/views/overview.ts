@@ -4,7 +4,7 @@ import { findFailover } from "../../failover-facts.ts";
 import type { Link, Overview, Reach } from "../model.ts";
 import { transfersOf } from "./activity.ts";
 import { guestState, isElsewhere, isRestorable } from "./guest-rows.ts";
-import { hostsOf } from "./hosts.ts";
+import { hostsOf, isLost } from "./hosts.ts";
 import { problemsOf } from "./problems.ts";
 import { all, badgeOf, byNumber, counted, joined, type Scene } from "./scene.ts";
 
@@ -35,8 +35,9 @@ function quorumTile({ status }: Scene): Tile {
 }
 
 function haTile({ status }: Scene): Tile {
-  const { ha = "Not known yet", recoveryBoundMilliseconds: bound, quorate } = status.cluster;
+  const { ha, recoveryBoundMilliseconds: bound, quorate } = status.cluster;
   const title = "High availability";
+  if (ha === undefined) return { title, text: "Unknown", tone: "warn", detail: "No controller has reported" };
   if (quorate === false) return { title, text: "Waiting", tone: "warn", detail: "No recovery without quorum" };
   const when = bound === undefined ? "" : `Recovery begins within ${duration(bound)}`;
   return { title, ...badgeOf(ha), detail: ha.startsWith("Disarm") ? "A lost host is not replaced" : when };
@@ -79,14 +80,14 @@ async function backupTile(scene: Scene): Promise<Tile> {
   const saved = new Set((await all(scene, BACKUPS)).filter(isRestorable).map(({ spec }) => spec.guestName));
   const guests = scene.cluster.guests.filter(({ spec }) => (spec.volumes ?? []).length > 0);
   const covered = guests.filter(({ metadata }) => saved.has(metadata.name)).length;
-  const fails = scene.status.problems.some(({ kind }) => kind.startsWith("Backup"));
+  const fails = scene.status.problems.some(({ kind, type }) => kind.startsWith("Backup") && type !== "GuestsCovered");
   const share = `${covered} of ${guests.length}`;
   if (fails) return { title, text: "Failing", tone: "bad", detail: `${share} guests have one` };
   return {
     title,
     text: share,
     tone: covered < guests.length ? "idle" : "good",
-    detail: "guests with disks have one",
+    detail: "Guests that have a backup",
   };
 }
 
@@ -96,7 +97,7 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
     .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
   // What a lost host said last need not hold any more.
   const heard = new Set(
-    status.nodes.filter((node) => node.linksUp !== undefined && node.agent.ready !== false).map(({ name }) => name),
+    status.nodes.filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node)).map(({ name }) => name),
   );
   if (members.length < 2) return [];
   return cluster.spec.links.map(({ number: given, network, optional }, index) => {

@@ -100,6 +100,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     "The guest may not come up from its copy or backup. Repair the cause, then run the drill again.",
     "quorate drill {}",
   ],
+  "BackupStore GuestsCovered": ["warn", "Guests are in no backup policy", "Nothing backs them up by schedule.", "get backuppolicies"],
   "Cluster TopologySound": [
     "warn",
     "Weak spot in the cluster",
@@ -108,7 +109,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "ClusterNode Accelerated": [
     "warn",
     "Machines are not accelerated",
-    "Install QEMU, enable virtualization in the firmware, and load the kvm module.",
+    "Machines need QEMU and KVM to run at full speed. Services are not affected.",
   ],
 };
 const ORDER = Object.keys(ADVICE);
