@@ -54,7 +54,11 @@ const ACTIONS: Readonly<Record<Verb, Definition>> = {
   start: power("Start", "The guest is started on its host."),
   stop: power("Stop", "The guest is asked to shut down, and is switched off if it does not in time."),
   restart: power("Restart", "The guest shuts down and starts again, which applies changes of its spec."),
-  drain: maintenance("on", "Begin maintenance", "Its running guests move to other hosts, and it takes no new ones."),
+  drain: maintenance(
+    "on",
+    "Begin maintenance",
+    "Its running guests move to other hosts, if they are under HA or have a run strategy. It takes no new ones.",
+  ),
   resume: maintenance("off", "End maintenance", "The guests that left come back, unless their failback is Never."),
   move: {
     label: "Move",

@@ -70,7 +70,10 @@ export function activity({ transfers, events }: Activity): Content {
 export function failover({ title, time, svgs, notes, guests, holds, steps, commands }: FailoverView): Content {
   // As an image, an SVG can run no script and load nothing.
   const [wide, narrow] = svgs.map((svg) => `data:image/svg+xml,${encodeURIComponent(svg)}`);
-  const picture = [el("source", { media: "(width < 700px)", srcset: narrow }), el("img", { src: wide, alt: `Timeline: ${title}` })];
+  const picture = [
+    el("source", { media: "(width < 700px)", srcset: narrow }),
+    el("img", { src: wide, alt: `Timeline: ${title}` }),
+  ];
   const verdict = badge(
     holds ? { text: "The proof holds", tone: "good" } : { text: "The proof does not hold", tone: "bad" },
   );

@@ -24,7 +24,11 @@ export function overview(view: Overview, isKnown: boolean): Content {
     ),
     problemCard(problems),
     hosts.length === 0
-      ? el("div.card.empty", el("h2", "No hosts yet"), note("Check the hosts with kubectl quorate check, then apply a ClusterNode for each."))
+      ? el(
+          "div.card.empty",
+          el("h2", "No hosts yet"),
+          note("Check the hosts with kubectl quorate check, then apply a ClusterNode for each."),
+        )
       : el("section.hosts", { "aria-label": "Hosts" }, hosts.map(hostCard)),
     el(
       "div.below",

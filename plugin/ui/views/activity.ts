@@ -89,7 +89,14 @@ function ofStore(object: Backup | Restore, guest: string, what: string): Transfe
 }
 
 function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {
-  const { outcome = "Interrupted", startTime, completionTime, bytes: sent = 0, full, message = "" } = status.lastRun ?? {};
+  const {
+    outcome = "Interrupted",
+    startTime,
+    completionTime,
+    bytes: sent = 0,
+    full,
+    message = "",
+  } = status.lastRun ?? {};
   const result = outcome === "Succeeded" ? `${bytes(sent)}${full ? ", in full" : " of changes"}` : message;
   const runs = status.state === "Running";
   return {

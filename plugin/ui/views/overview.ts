@@ -97,7 +97,9 @@ function linksOf({ cluster: { cluster, nodes }, status }: Scene): Link[] {
     .sort((a, b) => byNumber(a.metadata.name, b.metadata.name));
   // What a lost host said last need not hold any more.
   const heard = new Set(
-    status.nodes.filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node)).map(({ name }) => name),
+    status.nodes
+      .filter((node) => node.linksUp !== undefined && node.agent.ready !== false && !isLost(node))
+      .map(({ name }) => name),
   );
   if (members.length < 2) return [];
   return cluster.spec.links.map(({ number: given, network, optional }, index) => {

@@ -100,7 +100,12 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     "The guest may not come up from its copy or backup. Repair the cause, then run the drill again.",
     "quorate drill {}",
   ],
-  "BackupStore GuestsCovered": ["warn", "Guests are in no backup policy", "Nothing backs them up by schedule.", "get backuppolicies"],
+  "BackupStore GuestsCovered": [
+    "warn",
+    "Guests are in no backup policy",
+    "Nothing backs them up by schedule.",
+    "get backuppolicies",
+  ],
   "Cluster TopologySound": [
     "warn",
     "Weak spot in the cluster",
