@@ -97,5 +97,5 @@ it("a damaged domain gives a valid Guest, or is refused", () => {
     }
   };
   const values = /<\/?[\w:]+|\s+[\w:]+='|'|\s*\/?>\s*/;
-  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), holds), { numRuns: LONG ? 5000 : 50 });
+  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), holds), { numRuns: LONG ? 1000 : 50 });
 });

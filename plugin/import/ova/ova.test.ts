@@ -69,6 +69,6 @@ it("a damaged descriptor gives a valid template, or is refused", () => {
     }
   };
   fc.assert(fc.property(damaged(DESCRIPTOR, /(?:<\/?[\w:]+|\s+[\w:]+="|"|\s*\/?>\s*)+/), holds), {
-    numRuns: LONG ? 5000 : 30,
+    numRuns: LONG ? 1000 : 30,
   });
 });

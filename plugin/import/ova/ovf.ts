@@ -80,16 +80,7 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
     throw refusal(hardware, `it has ${volumes.length} disks, and needs 1 to ${MAX_VOLUMES}`);
   const cds = ofType(...CD_TYPES).filter((item) => value(item, "HostResource").includes("/file/"));
   const cards = ofType(TYPE.network);
-  const known = [...Object.values(TYPE), ...CD_TYPES, ...WITHOUT_COUNTERPART];
-  for (const item of [
-    ...items.filter((each) => !known.includes(value(each, "ResourceType"))),
-    ...cds.splice(MAX_CD_DRIVES),
-    ...cards.splice(MAX_NETWORKS),
-  ])
-    notices.add(
-      item.place,
-      `the device ${quoted(value(item, "ElementName") || value(item, "Caption"))} is left out; check that the machine can do without it`,
-    );
+  tellOfLeftOut(items, [...cds.splice(MAX_CD_DRIVES), ...cards.splice(MAX_NETWORKS)], notices);
   const machine = {
     ...systemOf(system, hardware, notices),
     networks: cards.map((card, index) => ({
@@ -105,6 +96,15 @@ export function applianceOf(file: string, text: string, options: OvfOptions, not
   const resources = resourcesOf(ofType(TYPE.cpu)[0], ofType(TYPE.memory)[0]);
   const notes = notices.notes(system.place, system.one("AnnotationSection")?.one("Annotation")?.text);
   return { template: { kind: "GuestTemplate", name, notes, spec: { resources, volumes, machine } }, images };
+}
+
+/** @param surplus those beyond the bounds of a Guest */
+function tellOfLeftOut(items: readonly Element[], surplus: readonly Element[], notices: Notices): void {
+  const known = [...Object.values(TYPE), ...CD_TYPES, ...WITHOUT_COUNTERPART];
+  for (const item of [...items.filter((each) => !known.includes(value(each, "ResourceType"))), ...surplus]) {
+    const name = quoted(value(item, "ElementName") || value(item, "Caption"));
+    notices.add(item.place, `the device ${name} is left out; check that the machine can do without it`);
+  }
 }
 
 function refusal({ place }: Element, problem: string): QuorateError {

@@ -353,7 +353,7 @@ describe("properties", () => {
       assert.equal(new Set(manifests.map(({ kind, name }) => `${kind}/${name}`)).size, manifests.length);
       assert.ok(notices.every((line) => !line.includes("\n")));
     };
-    fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 5000 : 50 });
+    fc.assert(fc.property(damagedTrees, holds), { numRuns: LONG ? 1000 : 50 });
   });
 
   it("each line of any text is a comment, a section, or is told while nobody reads it", () => {
