@@ -5900,16 +5900,10 @@ export interface NFSShare {
    */
   export: string;
   /**
-   * Version of the protocol, in quotes. Default: the highest that both sides have.
+   * Version of the protocol, in quotes: 3, 4.0, 4.1 or 4.2. Default: the highest that both sides have.
    */
-  version?: NFSVersion;
+  version?: string;
 }
-
-/**
- * Version of the protocol, in quotes. Default: the highest that both sides have.
- */
-export type NFSVersion = "3" | "4.0" | "4.1" | "4.2";
-export const NFSVersion = ["3", "4.0", "4.1", "4.2"] as const;
 
 /**
  * The CIFS (SMB) share that has the folder. The Secret needs username and password, and may have domain. The hosts

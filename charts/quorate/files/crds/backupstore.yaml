@@ -170,10 +170,9 @@ spec:
                             - rule: self.matches('^/[A-Za-z0-9._+/-]*$')
                               message: not an absolute path; use letters, digits and . _ + - between slashes
                         version:
-                          title: NFSVersion
                           type: string
-                          enum: ['3', '4.0', '4.1', '4.2']
-                          description: 'Version of the protocol, in quotes. Default: the highest that both sides have.'
+                          pattern: '^(3|4\.[012])$'
+                          description: 'Version of the protocol, in quotes: 3, 4.0, 4.1 or 4.2. Default: the highest that both sides have.'
                     cifs:
                       title: CIFSShare
                       type: object
