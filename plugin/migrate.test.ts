@@ -35,14 +35,18 @@ describe("watching a migration", () => {
   it("keeps a line for each phase of a live migration, and ends with the downtime", async () => {
     const progress = { bytes: 512, total: 1024, bytesPerSecond: 512, etaSeconds: 1 };
     const phases = ["Disks", "Disks", "Memory"].map((phase) => migration("Running", {}, { phase, progress }));
+    phases.unshift(
+      migration("Running", {}, { phase: "Preparing", progress: { ...progress, bytes: 1, etaSeconds: 9e6 } }),
+    );
     const done = migration("Succeeded", { status: "True" }, { downtimeMilliseconds: 41 });
     const { lines, printer } = collected();
     await watchMigration(moments(...phases, done), migration(), printer, stepping());
     assert.deepEqual(lines, [
+      "web1-1: Preparing: 0 % (1 B of 1.0 KiB), 512 B/s",
       "web1-1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
       "~web1-1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
       "web1-1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
-      "web1 is on n2 after 3s; it stood still for 41 ms",
+      "web1 is on n2 after 4s; it stood still for 41 ms",
     ]);
   });
 

@@ -1,5 +1,13 @@
 import { randomBytes } from "node:crypto";
-import { byAge, CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../crds/index.ts";
+import {
+  byAge,
+  CLUSTER_NODES,
+  findCondition,
+  GUESTS,
+  MIGRATIONS,
+  type Migration,
+  type TransferProgress,
+} from "../crds/index.ts";
 import type { KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -82,6 +90,7 @@ export async function cancelMigrations(
 }
 
 const LOOK_EVERY_MS = 1_000;
+const ENOUGH_FOR_A_RATE = 32 * 1024 * 1024;
 
 /**
  * Follows a migration until it ended, printing what changes.
@@ -132,8 +141,15 @@ export async function watchMigration(
 /** One line about a migration that has not ended. */
 function stateText(migration: Migration): string {
   const { phase, state = "Pending", progress } = migration.status ?? {};
-  const detail = progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(progress);
+  const detail =
+    progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(settled(progress));
   return `${migration.metadata.name}: ${phase ?? state}${detail === undefined ? "" : `: ${detail}`}`;
+}
+
+/** The first bytes give no rate to go by: the time left would be days. */
+function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
+  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 100);
+  return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;
 }
 
 /** For a person who no longer wants to watch. */
