@@ -295,14 +295,20 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
   });
 
   it("migrate --watch says on Ctrl-C how to cancel, and leaves the Migration", async () => {
-    const going = start(["migrate", "web1", "n2", "--watch", "-n", NAMESPACE]);
+    const limits = ["--live", "--bandwidth", "50M", "--max-downtime", "200ms"];
+    const going = start(["migrate", "web1", "n2", ...limits, "--watch", "-n", NAMESPACE]);
     await once(going.stdout, "data", { signal: AbortSignal.timeout(60_000) });
     const name = await onlyMigration();
+    assert.equal(
+      await field(`migration/${name}`, ".spec['mode','bandwidth','maxDowntimeMilliseconds']"),
+      "Live 50M 200",
+    );
     going.kill("SIGINT");
     const { stdout, exitCode } = await going;
     assert.equal(exitCode, 130);
     assert.match(stdout, new RegExp(`\nMigration ${name} goes on; to cancel it: kubectl delete migration ${name} -n `));
-    await controlPlane.kubectl(["delete", "migration", name, "-n", NAMESPACE]);
+    assert.match((await run(["cancel-migration", "web1", "-n", NAMESPACE])).stdout, new RegExp(`${name} cancelled`));
+    assert.equal((await controlPlane.kubectl(["get", "migrations", "-o", "name", "-n", NAMESPACE])).stdout, "");
   });
 
   const succeeded = (status: string, reason = "Arrived", message = "") => ({

@@ -169,6 +169,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "systemd-host": { about: "an agent outside Kubernetes", only: labs("systemd-host") },
   engine: { about: "restarts, maintenance, shutdown policies and forced moves", only: labs("engine", "forced-move") },
+  drain: { about: "kubectl drain, rolling reboots and balancing, with live migration", only: labs("drain") },
   outages: { about: "outages of the API server, agents, keepers and hosts", only: labs("outages") },
   isolation: { about: "hosts without the cluster's network, and fence devices", only: labs("isolation", "last-words") },
   restore: { about: "objects that are deleted or restored under running guests", only: labs("three-guests") },
