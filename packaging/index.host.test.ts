@@ -1,5 +1,6 @@
 /** Each package is installed below a scratch folder and used from there, with the Node and npm of the machine on the PATH. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -44,6 +45,9 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
       plane.kubeconfig,
     );
     await plane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
+    await plane.kubectl(["create", "namespace", "page"]);
+    const cluster = readFileSync(join(repository, "examples/cluster.yaml"), "utf8");
+    await plane.kubectl(["create", "-f", "-"], { input: cluster.replace("namespace: lab", "namespace: page") });
   });
   after(async () => {
     await plane?.stop();
@@ -59,6 +63,17 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
       cwd,
     });
     assert.match(stdout, /signs in as quorate:agent:lab:n4/);
+    const kubectl = (...args: string[]) => execa(plane.binaries.kubectl ?? "", args, { env, reject: false });
+    assert.match((await kubectl("__complete", "quorate", "statu")).stdout, /^status\t/);
+    const ui = kubectl("quorate", "ui", "-n", "page");
+    const [url] = /http:\S+/.exec(String(await once(ui.stdout, "data"))) ?? [];
+    try {
+      for (const file of ["", "ui/page/app.ts", "lib/preact/dist/preact.mjs", "lib/@novnc/novnc/core/rfb.js"])
+        assert.equal((await fetch(`${url}${file}`)).status, 200, file);
+      assert.match(await (await fetch(`${url}licenses.txt`)).text(), /Mozilla Public License Version 2\.0/);
+    } finally {
+      ui.kill();
+    }
     const quorate = join(bin, "quorate");
     for (const part of ["agent", "controllers", "keeper", "relay"])
       assert.match(await run(quorate, part, "--help"), /usage/i);
@@ -133,6 +148,8 @@ describe("the files of a release", { skip: whyNoControlPlane() ?? false, timeout
     const names = components.map(({ name }: { name: string }) => name);
     for (const name of ["node", "koffi", "ajv", "libc6", "corosync-qnetd", "restic"])
       assert.ok(names.includes(name), name);
+    const licenseOf = (wanted: string) => components.find(({ name }) => name === wanted)?.licenses[0].license.id;
+    assert.deepEqual(["preact", "@xterm/xterm", "@novnc/novnc"].map(licenseOf), ["MIT", "MIT", "MPL-2.0"]);
     assert.equal(names.includes("esbuild"), false);
   });
 });

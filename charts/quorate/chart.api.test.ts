@@ -188,8 +188,16 @@ describe("the chart with helm", { skip }, () => {
   it("makes kinds of the Prometheus operator only when asked", async () => {
     const kinds = async (...args: string[]) => new Set((await template(...args)).map(({ kind }) => kind));
     assert.equal((await kinds()).has("ServiceMonitor"), false);
-    const asked = await kinds("--set=serviceMonitor.enabled=true,prometheusRule.enabled=true");
-    assert.ok(asked.has("ServiceMonitor") && asked.has("PrometheusRule"));
+    const asked = await template(
+      "--set=serviceMonitor.enabled=true,prometheusRule.enabled=true,grafanaDashboard.enabled=true",
+      "--set=prometheusRule.runbookURL=https://wiki.example/quorate",
+    );
+    const one = (wanted: string) => asked.find(({ kind }) => kind === wanted);
+    assert.ok(one("ServiceMonitor"));
+    for (const { annotations } of one("PrometheusRule").spec.groups[0].rules)
+      assert.match(annotations.runbook_url, /^https:\/\/wiki\.example\/quorate#[a-z-]+$/);
+    const dashboard = asked.find(({ metadata }) => metadata.labels?.grafana_dashboard === "1");
+    assert.equal(dashboard.data["quorate.json"], readFileSync(join(chart, "files/dashboard.json"), "utf8"));
   });
 
   it("installs, shows its kinds to kubectl, and keeps kinds and objects when it is uninstalled", async () => {
