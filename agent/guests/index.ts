@@ -19,7 +19,7 @@ export { GuestHold } from "./hold.ts";
 export { HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad } from "./node-load.ts";
-export type { Carried, MigrationSource, MigrationTarget, Relay, RunningMachine } from "./qemu/index.ts";
+export type { Carried, MigrationTarget, Relay, RunningMachine } from "./qemu/index.ts";
 export { asUser, HostConfinement, MachineSupport, machineProcess } from "./qemu/index.ts";
 export { StartBar, serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";

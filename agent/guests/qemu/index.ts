@@ -5,7 +5,7 @@ export { asUser } from "./guest-user.ts";
 export { releasedHardware } from "./hardware.ts";
 export type { Carried } from "./migration/live-machines.ts";
 export type { RunningMachine } from "./migration/running.ts";
-export type { MigrationSource, Relay } from "./migration/source.ts";
+export type { Relay } from "./migration/source.ts";
 export type { MigrationTarget } from "./migration/target.ts";
 export { QemuDriver, type QemuOptions } from "./qemu.ts";
 export { MACHINE, machineProcess } from "./shape.ts";

@@ -174,9 +174,11 @@ for (const kind of ["btrfs", "zfs-fuse"])
       writeFileSync(`${share}/cd.iso`, Buffer.alloc(1 << 20), { mode: 0o644 });
       ({ n1, n2 } = await twoHosts(kind, share, () => guest));
     });
-    afterEach(async () => {
+    afterEach(async (t) => {
       for (const node of [n1, n2]) {
+        if (!t.passed) t.diagnostic(`${node.node}: ${await node.sh(`cat ${FOLDER}/qemu.log || true`)}`);
         await node.drivers.stop(definition(), { timeoutSeconds: 0 });
+        await node.mechanics.takeBack(moveOf(node, node));
         await node.sh(`rm -f ${FOLDER}/console.log`);
       }
     });
@@ -430,10 +432,17 @@ for (const kind of ["btrfs", "zfs-fuse"])
       const state = definition().volumes.at(-1);
       const resetsOn = async (node) => {
         const { path } = await node.storage("tank").activate(state, guest.metadata.uid);
-        const tpm = "--tpmstate backend-uri=file:///run/state --server type=unixio,path=/run/tpm --flags not-need-init,startup-clear";
-        const ask = "socat -t 60 - UNIX:/run/tpm,retry=600,interval=0.1,readbytes=30 | od -An -j26 -tu4 --endian=big";
+        const tpm =
+          "--tpmstate backend-uri=file:///run/state --server type=unixio,path=/run/tpm --flags not-need-init,startup-clear";
+        const ask =
+          "until [ -S /run/tpm ]; do sleep 0.1; done; socat -t 60 - UNIX-CONNECT:/run/tpm,retry=50,interval=0.1,readbytes=30 | od -An -j26 -tu4 --endian=big";
         const readClock = Buffer.from("80010000000a00000181", "hex");
-        return Number(await node.sh(`cp ${path} /run/state; swtpm socket --tpm2 ${tpm} >&- & ${ask}; kill $!; wait`, readClock));
+        return Number(
+          await node.sh(
+            `rm -f /run/tpm; cp ${path} /run/state; swtpm socket --tpm2 ${tpm} >&2 & ${ask}; kill -9 $!`,
+            readClock,
+          ),
+        );
       };
       const move = moveOf(n1, n2);
       const before = await resetsOn(n1);

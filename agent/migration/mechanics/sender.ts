@@ -96,7 +96,9 @@ export class Sender {
       );
     };
     const onProgress = (phase: Progress["phase"], left: number) => this.#pausedAt ?? this.#tell(phase, left);
-    await source.copy({ relay: this.#relay(), downtimeMs, longestPauseMs, onStop, onProgress, signal }).finally(() => done.abort());
+    await source
+      .copy({ relay: this.#relay(), downtimeMs, longestPauseMs, onStop, onProgress, signal })
+      .finally(() => done.abort());
     this.#tell("Switchover", 0);
     reached("sent");
     log.info({ guest: key.name, target: this.#move.target, bytes: this.#bytes, afterMs }, "disks and memory are sent");

@@ -52,6 +52,8 @@ async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync
   await qmp.run("blockdev-mirror", {
     ...{ "job-id": named("job", node), device: node, target: named("out", node) },
     ...{ sync, granularity: GRANULARITY, "auto-dismiss": false },
+    // QEMU 7.2 aborts, with the guest, if a job ends by itself just when the machine is being paused.
+    "on-target-error": "stop",
   });
 }
 
@@ -102,7 +104,7 @@ export async function finishMirrors(
   // Without `force`, this completes a ready mirror. `job-cancel` would drop the rest.
   await Promise.all(disks.map(({ node }) => qmp.run("block-job-cancel", { device: named("job", node) })));
   await qmp.until(async () => {
-    const jobs = await ownJobs(qmp);
+    const [jobs] = await Promise.all([ownJobs(qmp), requireWritten(qmp)]);
     const failed = jobs.find(({ error }) => error !== undefined);
     if (failed !== undefined || jobs.length !== disks.length) throw mirrorFailed(failed);
     return jobs.every(({ status }) => status === "concluded");
@@ -127,17 +129,23 @@ async function ownJobs(qmp: MigrationMonitor): Promise<Job[]> {
 }
 
 async function soundJobs(qmp: MigrationMonitor): Promise<Job[]> {
-  const jobs = await ownJobs(qmp);
+  const [jobs] = await Promise.all([ownJobs(qmp), requireWritten(qmp)]);
   const ended = jobs.find(({ status }) => status === "concluded");
   if (ended !== undefined) throw mirrorFailed(ended);
   return jobs;
+}
+
+async function requireWritten(qmp: MigrationMonitor): Promise<void> {
+  const jobs = await qmp.run<{ device: string; "io-status": string }[]>("query-block-jobs");
+  const status = jobs.find((job) => job.device.startsWith(PREFIX) && job["io-status"] !== "ok")?.["io-status"];
+  if (status !== undefined) throw mirrorFailed({ error: status === "nospace" ? "no space left" : "a write failed" });
 }
 
 function nodes(qmp: MigrationMonitor): Promise<BlockNode[]> {
   return qmp.run("query-named-block-nodes", { flat: true });
 }
 
-function mirrorFailed(job: Job | undefined): QuorateError {
+function mirrorFailed(job: Pick<Job, "error"> | undefined): QuorateError {
   const why = job?.error ?? "its job was ended";
   return new QuorateError(
     "StreamBroken",
