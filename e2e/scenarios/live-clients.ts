@@ -6,6 +6,7 @@ import { systemClock as clock } from "../../lib/clock.ts";
 import { PATIENCE_MS } from "./live-guest.ts";
 
 const BETWEEN_RECORDS_MS = 50;
+const PING_MS = 10;
 
 function busybox(lab: Lab, ...args: string[]): ChildProcessWithoutNullStreams {
   const inLab = ["nsenter", "--target", String(lab.record.holder?.pid), "--net", "--"];
@@ -92,30 +93,30 @@ export class RecordClient implements Disposable {
   }
 }
 
-/** Pings the guest every 10 ms. */
+/** Pings the guest every 10 ms. It goes by the numbers and times that ping prints, so delays of this process do not count. */
 export class Pings implements Disposable {
   readonly #child: ChildProcessWithoutNullStreams;
-  #lastAt = performance.now();
+  #last: number | undefined;
   #longest = 0;
 
   constructor(lab: Lab, address: string) {
-    this.#child = busybox(lab, "ping", "-i", "0.01", address);
+    this.#child = busybox(lab, "ping", "-i", String(PING_MS / 1000), address);
     createInterface(this.#child.stdout).on("line", (line) => {
-      if (!line.includes("bytes from")) return;
-      const now = performance.now();
-      this.#longest = Math.max(this.#longest, now - this.#lastAt);
-      this.#lastAt = now;
+      const [, sequence, ms] = /seq=(\d+) .*time=([\d.]+)/.exec(line)?.map(Number) ?? [];
+      if (sequence === undefined || ms === undefined) return;
+      // The numbers have 16 bits.
+      const lost = ((sequence - (this.#last ?? sequence - 1) - 1) << 16) >> 16;
+      if (lost < 0) return;
+      this.#last = sequence;
+      this.#longest = Math.max(this.#longest, lost * PING_MS + ms);
     });
   }
 
-  async untilAnswer(): Promise<void> {
-    const from = performance.now();
-    await waitFor(() => this.#lastAt > from, PATIENCE_MS, "an answer to a ping");
-  }
-
-  /** The longest time without an answer since the last call, in milliseconds. It is about 10 for a guest that never stands still. */
-  longestGap(): number {
-    const longest = Math.max(this.#longest, performance.now() - this.#lastAt);
+  /** Waits for an answer. @returns the longest time for which a ping found none since the last call, in milliseconds */
+  async longestGap(): Promise<number> {
+    const before = this.#last;
+    await waitFor(() => this.#last !== before, PATIENCE_MS, "an answer to a ping", { intervalMs: PING_MS });
+    const longest = this.#longest;
     this.#longest = 0;
     return Math.round(longest);
   }

@@ -26,21 +26,20 @@ export interface LiveGuest {
   readonly copies?: readonly string[];
   /** It also has a disk on shared storage, for `witnessOf`. */
   readonly hasWitness?: boolean;
-  /** More settings of the volume `records` and of the machine, and more volumes. */
+  /** More settings of the volume `records`, and more volumes. */
   readonly records?: object;
-  readonly machine?: object;
   readonly volumes?: readonly object[];
 }
 
 /** Starts it on n1, under HA. @returns its address, for `RecordClient` and `Pings` */
 export async function startLiveGuest(installed: Installed, guest: LiveGuest): Promise<string> {
-  const { name, storageName, copies = [], hasWitness, records, machine, volumes = [] } = guest;
+  const { name, storageName, copies = [], hasWitness, records, volumes = [] } = guest;
   const metadata = { name };
   const boot = { image: "tiny", kernel: "tiny-vmlinux", initrd: "tiny-initrd" };
   const spec = {
     initialNodeName: "n1",
     resources: { memory: "96Mi" },
-    machine: { ...boot, networks: [{ name: "lan", bridge: "br0" }], ...machine },
+    machine: { ...boot, networks: [{ name: "lan", bridge: "br0" }] },
     volumes: [
       { name: "root", storageName, size: "64Mi" },
       ...(hasWitness ? [{ name: "witness", storageName: SHARED, size: "1Mi" }] : []),

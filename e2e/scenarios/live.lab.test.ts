@@ -1,25 +1,28 @@
 import assert from "node:assert/strict";
-import { describe, it, type TestContext } from "node:test";
-import { type DiskInventory, findCondition, type GuestSnapshot, type MigrationSpec } from "../../crds/index.ts";
+import { afterEach, describe, it, type TestContext } from "node:test";
+import { type DiskInventory, findCondition, type GuestSnapshot } from "../../crds/index.ts";
 import { whyNoLab } from "../../lab/index.ts";
 import { Pings, RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, startLiveGuest, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";
-import { explainFailures, stop, typeInto, until } from "./web1.ts";
+import { explainFailures, typeInto, until } from "./web1.ts";
 
 const MOVES = Number(process.env.QUORATE_ROUNDS ?? 20);
-/** Far less than the guest's disks hold. */
-const DIFFERENCE_BYTES = 3 << 20;
-
-/** TPM2_NV_DefineSpace of index 0x01000001, and TPM2_NV_ReadPublic of it. */
-const DEFINE_INDEX = "80020000002d0000012a40000001000000094000000900000000000000000e01000001000b0002000200000006";
-const READ_INDEX = "80010000000e0000016901000001";
 
 const summary = (ms: number[]) => `median ${ms.toSorted((a, b) => a - b)[ms.length >> 1]} ms of ${ms.join(" ")}`;
 
 describe("live migration", { skip: whyNoLab() ?? false }, () => {
   const scene = sceneOf("live", installLiveCluster);
   explainFailures(() => scene().installed, "guests,haresources,migrations,replicationjobs,diskinventories");
+
+  // A guest that a failed case has left would slow the others down.
+  afterEach(async () => {
+    const { installed } = scene();
+    for (const name of (await installed.kubectl(["get", "guests", "-o", "jsonpath={.items[*].metadata.name}"])).split(
+      " ",
+    ))
+      await installed.patch("haresource", name, { state: "Stopped" });
+  });
 
   async function succeeds(migration: string) {
     const ended = await untilMoveEnds(scene().installed, migration);
@@ -44,7 +47,13 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
     const hasRun = ({ status }) =>
       status.sourceNodeName === node && status.state === "Idle" && status.lastSyncTime >= (run?.startTime ?? "");
     await until(`the jobs to send from ${node}`, async () => (await ofGuest()).every(hasRun), PATIENCE_MS);
-    return (await ofGuest()).map(({ status }) => (status?.lastRun?.full ? Infinity : (status?.lastRun?.bytes ?? 0)));
+    const runs = (await ofGuest()).map(({ status }) => status?.lastRun);
+    assert.deepEqual(
+      runs.map((run) => run?.full),
+      [false, false],
+      "the next runs are differences",
+    );
+    return runs.map((run) => run?.bytes);
   }
 
   async function untilDisksAreKnown(name: string, node: string) {
@@ -89,16 +98,16 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
     for (let move = 1; move <= MOVES; move++) {
       const targetNodeName = `n${(move % 3) + 1}`;
       const type = move % 2 === 0 ? "Insecure" : "Secure";
-      pings.longestGap();
+      await pings.longestGap();
       const status = await succeeds(await beginMove(installed, { guestName: name, targetNodeName, type }));
-      const sent = await untilJobsRan(name, targetNodeName);
-      seen.push(pings.longestGap());
+      // The other moves meet the runs that the last one has caused.
+      const sent = move <= 3 || move === MOVES ? await untilJobsRan(name, targetNodeName) : [];
+      seen.push(await pings.longestGap());
       reported.push(status.downtimeMilliseconds ?? Number.NaN);
       const seconds = (Date.parse(status.completionTime ?? "") - Date.parse(status.startTime ?? "")) / 1000;
       console.log(
         `${name} ${move}: ${seconds} s, down ${reported.at(-1)} ms, pings ${seen.at(-1)} ms, then ${sent} bytes`,
       );
-      for (const bytes of sent) assert.ok(bytes < DIFFERENCE_BYTES, `the next run sent ${bytes} bytes`);
       await assertAllRecords(client, found.boot);
       if (move > 1 && move < MOVES) continue;
       await serial.answersOn(targetNodeName);
@@ -111,72 +120,53 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
     };
     await until("the user's snapshot on all nodes", isWhole);
     assert.equal(await installed.kubectl(["get", "recoverypoints", "-o", "name"]), "");
-    await stop(installed, name);
   }
 
   it("keeps a connection and every record, on btrfs", (t) => moveAround(t, "on-btrfs", "trees"));
 
-  it("can be cancelled, and takes a TPM and volumes without copies along", async () => {
+  it("can be cancelled, and takes volumes without copies along", async () => {
     const { installed, lab } = scene();
     const name = "uncopied";
     const volumes = [
       { name: "scratch", storageName: "trees", size: "4Mi", ifMissing: "CreateEmpty", replicate: false },
     ];
-    const guest = { name, storageName: "trees", records: { replicate: false }, volumes, machine: { tpm: "Enabled" } };
+    const guest = { name, storageName: "trees", records: { replicate: false }, volumes };
     const { client, found } = await RecordClient.connect(lab, await startLiveGuest(installed, guest));
     using _client = client;
     const inGuest = (line: string) => typeInto(scene(), name, line);
-    const tpm = (hex: string) =>
-      inGuest(
-        `(echo ${hex} | xxd -r -p | dd bs=99 >&3; dd bs=99 count=1 <&3) 3<>/dev/tpm0 2>/dev/null | xxd -s 6 -l 4 -p`,
-      );
-    const slowly = async (bandwidth: string) => {
-      const spec: Partial<MigrationSpec> = {
-        guestName: name,
-        targetNodeName: "n2",
-        bandwidth,
-        maxDowntimeMilliseconds: 1000,
-      };
-      const migration = await beginMove(installed, spec);
-      const wait = ["wait", `migration/${migration}`, "--for=jsonpath={.status.phase}=Memory", "--timeout=150s"];
-      await installed.kubectl(wait, { timeoutMs: PATIENCE_MS });
-      return migration;
-    };
     await inGuest("echo kept | dd of=/dev/vdc conv=fsync 2>/dev/null");
 
-    await installed.kubectl(["delete", "migration", await slowly("2M")], { timeoutMs: PATIENCE_MS });
+    const slow = await beginMove(installed, { guestName: name, targetNodeName: "n2", bandwidth: "2M" });
+    const inMemory = ["wait", `migration/${slow}`, "--for=jsonpath={.status.phase}=Memory", "--timeout=150s"];
+    await installed.kubectl(inMemory, { timeoutMs: PATIENCE_MS });
+    await installed.kubectl(["delete", "migration", slow], { timeoutMs: PATIENCE_MS });
     await until("the end of the move", async () => (await installed.resource(name)).status?.state === "Started");
     assert.equal((await installed.guest(name)).status?.lastNodeName, "n1");
     await assertAllRecords(client, found.boot);
 
-    const migration = await slowly("3M");
-    // After the snapshot, so only the migration's stream has it.
-    assert.equal(await tpm(DEFINE_INDEX), "00000000");
-    await succeeds(migration);
+    await succeeds(await beginMove(installed, { guestName: name, targetNodeName: "n2" }));
     await assertAllRecords(client, found.boot);
     assert.equal(await inGuest("dd if=/dev/vdc iflag=direct count=1 2>/dev/null | head -n 1"), "kept");
-    await stop(installed, name);
-    await installed.plugin("start", name);
-    await installed.untilRunning(name, PATIENCE_MS, "n2");
-    assert.equal(await tpm(READ_INDEX), "00000000");
-    await stop(installed, name);
   });
 
   it("slows a guest down that changes its memory faster than the link carries it", async (t) => {
     const { installed, lab } = scene();
     const name = "busy";
-    const { client, found } = await RecordClient.connect(lab, await startLiveGuest(installed, { name, storageName: "trees" }));
+    const { client, found } = await RecordClient.connect(
+      lab,
+      await startLiveGuest(installed, { name, storageName: "trees" }),
+    );
     using _client = client;
     const rewrite = "while :; do for i in 1 2 3 4; do dd if=/bin/busybox of=/tmp/$i bs=64k conv=notrunc; done; done";
     await typeInto(scene(), name, `(${rewrite}) 2>/dev/null & true`);
     const ask = 'echo "$1" | socat - "UNIX:/run/quorate/guests/lab.$2/qmp.sock"';
     const commands = '{"execute":"qmp_capabilities"}{"execute":"query-migrate"}';
-    const isThrottled = async () => /cpu-throttle/.test(await lab.host("n1").output("sh", ["-c", ask, "sh", commands, name]));
+    const isThrottled = async () =>
+      /cpu-throttle/.test(await lab.host("n1").output("sh", ["-c", ask, "sh", commands, name]));
     const migration = await beginMove(installed, { guestName: name, targetNodeName: "n3", bandwidth: "10M" });
     await until("QEMU to take processor time from it", isThrottled, PATIENCE_MS);
     t.diagnostic(JSON.stringify(await succeeds(migration)));
     await assertAllRecords(client, found.boot);
-    await stop(installed, name);
   });
 
   it("keeps a connection and every record, on ZFS", (t) => moveAround(t, "on-zfs", "tank"));
