@@ -10,6 +10,7 @@ import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
 import { joins } from "./joins.ts";
+import { live } from "./live.ts";
 import { LOSSES } from "./losses.ts";
 import { manyClusters } from "./many-clusters.ts";
 import { manyGuests } from "./many-guests.ts";
@@ -34,6 +35,9 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --hosts N        how many [3]
       --losses LIST    of cut, power, frozen, network, corosync [all]
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options
+  live             live migration beside virsh and stop-and-move: seconds, downtime and bytes, in a lab (root; minutes)
+      --runs N         medians of so many rounds [3]
+      --links LIST     Mbit/s of the link, each with a table; 0 for no limit [1000,0]
   idle             what three hosts without guests cost: processor, memory, processes started (root; minutes)
       --seconds N      measured for so long, several times [20]
   intervals        20 guests that are replicated every 5 seconds, idle and writing: processor, pauses, API writes (root; minutes)
@@ -96,13 +100,14 @@ const { values, positionals } = parseArgs({
     running: { type: "boolean", default: false },
     lost: { type: "string" },
     hosts: { type: "string" },
+    links: { type: "string", default: "1000,0" },
     losses: { type: "string" },
     profile: { type: "string" },
     help: { type: "boolean", short: "h" },
   },
 });
 
-type Count = Exclude<keyof typeof values, "help" | "losses" | "profile" | "running">;
+type Count = Exclude<keyof typeof values, "help" | "links" | "losses" | "profile" | "running">;
 
 function count(option: Count, unlessGiven?: number): number {
   const value = Number(values[option] ?? unlessGiven);
@@ -137,6 +142,13 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     const why = whyNoLab();
     if (why === undefined) return failoverOfPacemaker(losing());
     console.log(`\nfailover-pacemaker: not run: ${why}`);
+  },
+  live: () => {
+    const why = whyNoLab();
+    if (why !== undefined) return console.log(`\nlive: not run: ${why}`);
+    if (!/^\d+(,\d+)*$/.test(values.links))
+      throw new QuorateError("InvalidOption", `--links ${values.links}: give whole numbers, such as 1000,0`);
+    return live({ runs: count("runs", 3), links: values.links.split(",").map(Number) });
   },
   idle: () => {
     const why = whyNoLab();
