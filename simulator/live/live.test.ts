@@ -103,9 +103,8 @@ const PLANTED = {
   "complete-not-durable": ["the target's agent dies", "handOver", /^data\./],
 };
 
-for (const defect of Object.keys(LIVE_DEFECTS)) {
+for (const defect of LONG ? Object.keys(LIVE_DEFECTS) : []) {
   const [name, step, by] = PLANTED[defect];
-  if (!LONG && defect !== "handover-not-durable") continue;
   test(`the planted defect ${defect} is found when ${name} at ${step}`, async () => {
     assert.match(violations(await withFault(name, step, { defect }))[0]?.kind ?? "nothing", by);
   });
@@ -144,6 +143,4 @@ if (LONG) {
       if (["memory", "completed", "handOver", "leave"].includes(step))
         test(`without HA, ${name} at ${step}`, () => survives(name, step, WITHOUT_HA));
     }
-} else
-  test("the source loses power just before its point of no return", () =>
-    survives("the source loses power", "completed", {}));
+}
