@@ -67,6 +67,7 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --runs N         medians of so many changes [3]
   ui               first paint and update of kubectl quorate ui in Chromium, beside kubectl get, on a real kube-apiserver
       --guests N       how many [1000 here]
+      --under-ha N     of these, with a copy each [all]
       --runs N         medians of so many [5 here]
   replication-btrfs   Insecure and Secure runs beside a raw pipe, an ssh pipe and btrbk, between two files in TMPDIR (root; minutes)
       --runs N         medians of so many rounds [5 here]
@@ -92,6 +93,7 @@ const { values, positionals } = parseArgs({
     resources: { type: "string", default: "20" },
     seconds: { type: "string" },
     guests: { type: "string" },
+    "under-ha": { type: "string" },
     clusters: { type: "string", default: "20" },
     nodes: { type: "string", default: "16" },
     services: { type: "string", default: "100" },
@@ -178,7 +180,8 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
   ui: () => {
     const why = whyNoControlPlane();
     if (why !== undefined) return console.log(`\nui: not run: ${why}`);
-    return ui({ nodes: count("nodes"), guests: count("guests", 1000), runs: count("runs", 5) });
+    const guests = count("guests", 1000);
+    return ui({ nodes: count("nodes"), guests, underHa: count("under-ha", guests), runs: count("runs", 5) });
   },
   "many-clusters": () => {
     const why = whyNoControlPlane();

@@ -9,13 +9,20 @@ import { machine, number, printTable } from "./table.ts";
 
 const namespace = "lab";
 
-export async function ui({ nodes, guests, runs }: { nodes: number; guests: number; runs: number }): Promise<void> {
+interface UiOptions {
+  readonly nodes: number;
+  readonly guests: number;
+  readonly underHa: number;
+  readonly runs: number;
+}
+
+export async function ui({ nodes, guests, underHa, runs }: UiOptions): Promise<void> {
   await using undo = new AsyncDisposableStack();
   const controlPlane = undo.adopt(await startApi(), (started) => started.stop());
   const user = { kubeconfig: controlPlane.kubeconfig, namespace };
   const client = KubeClient.fromKubeconfig(user.kubeconfig, { timeoutMs: 60_000 });
   await controlPlane.kubectl(["create", "namespace", namespace]);
-  await putAll(client, namespace, largeCluster(nodes, guests));
+  await putAll(client, namespace, largeCluster(nodes, guests, underHa));
   const browser = undo.use(await launchBrowser());
   const { page } = await newPage(browser);
   const rows: (readonly [string, number[]])[] = [];
@@ -27,6 +34,7 @@ export async function ui({ nodes, guests, runs }: { nodes: number; guests: numbe
       await work(run);
       times.push(performance.now() - began);
     }
+    process.stderr.write(`    ${what}: ${times.map(Math.round).join(", ")} ms\n`);
     rows.push([what, times]);
   };
   // Until the frame after the one that has the text.
@@ -70,7 +78,7 @@ export async function ui({ nodes, guests, runs }: { nodes: number; guests: numbe
 
   const usual = median(rows[0]?.[1] ?? []);
   printTable(
-    `ui: ${nodes} hosts, ${guests} guests under HA with a copy each, ${runs} runs; ${machine()}`,
+    `ui: ${nodes} hosts, ${guests} guests, ${Math.min(guests, underHa)} under HA with a copy each, ${runs} runs; ${machine()}`,
     ["", "median, ms", "worst, ms", "to kubectl get"],
     rows.map(([what, times]) => [
       what,

@@ -59,8 +59,8 @@ export function hostReport(hosts: number, load: number): object {
   };
 }
 
-/** Machines `vm-1` and so on under HA, each with a copy on the next host. */
-export function largeCluster(hosts: number, guests: number): Draft[] {
+/** Machines `vm-1` and so on. The first `underHa` are under HA, with a copy on the next host. */
+export function largeCluster(hosts: number, guests: number, underHa: number): Draft[] {
   const ago = agoOf(Date.now());
   const drafts = labDrafts(ago);
   const like = (kind: string, name: string, spec: object, status: object): Draft => {
@@ -95,7 +95,7 @@ export function largeCluster(hosts: number, guests: number): Draft[] {
         { guestName: name, targetNodeName: next },
         { jobId: `${100 + index}-1`, sourceNodeName: nodeName, targetNodeName: next, copies },
       ),
-    ];
+    ].slice(0, index < underHa ? undefined : 1);
   });
   return [like("Cluster", "lab", {}, { quorum }), ...nodes, ...machines.flat()];
 }
