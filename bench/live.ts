@@ -17,6 +17,8 @@ import { median } from "./statistics.ts";
 import { machine, number, printTable } from "./table.ts";
 
 const GUEST = "web1";
+/** That of eth0, which is limited and counted. */
+const NETWORK = "10.6.0.0/24";
 const VIRSH = "virsh migrate --live --copy-storage-all";
 /** A copy lacks so much, beside the records. */
 const DIFFERENCE_MIB = 10;
@@ -106,7 +108,8 @@ async function round(bench: Bench): Promise<Result[]> {
 }
 
 async function migrate({ installed, hosts: [, to] }: Bench, spec: Partial<MigrationSpec>): Promise<void> {
-  const name = await beginMove(installed, { guestName: GUEST, targetNodeName: to.name, type: "Insecure", ...spec });
+  const way = { type: "Insecure", network: NETWORK } as const;
+  const name = await beginMove(installed, { guestName: GUEST, targetNodeName: to.name, ...way, ...spec });
   const ended = await untilMoveEnds(installed, name);
   if (ended.status?.state !== "Succeeded") throw new Error(findCondition(ended, "Succeeded")?.message);
 }
