@@ -371,7 +371,8 @@ for (const kind of ["btrfs", "zfs-fuse"])
       });
 
     test("a volume that would begin empty moves whole, there and back", async (t) => {
-      await start({}, { data: { ifMissing: "CreateEmpty", bus: "SCSI" } });
+      // ZFS in user space cannot punch holes, so the zeros must fit into its pool.
+      await start({}, { data: { ifMissing: "CreateEmpty", bus: "SCSI", size: "96Mi" } });
       await migrate(t, n1, n2);
       await migrate(t, n2, n1);
       await assertUnharmed(n1);
