@@ -8,6 +8,7 @@ const FOLDER = "/var/lib/quorate/guests";
 const guest = (more: { uid?: string; vmid?: number; adoptedFrom?: string[] }): Guest =>
   ({
     metadata: { name: "web", ...(more.uid === undefined ? {} : { uid: more.uid }) },
+    spec: {},
     status: {
       ...(more.vmid === undefined ? {} : { vmid: more.vmid }),
       ...(more.adoptedFrom === undefined ? {} : { adoptedFrom: more.adoptedFrom }),
