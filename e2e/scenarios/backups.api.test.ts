@@ -35,8 +35,12 @@ const storages = [
   { name: "tank", type: "Btrfs", path: "/srv/tank" },
   { name: "plain", type: "Directory", path: "/srv/plain" },
 ];
-const volumes = ["root", "data"].map((name) => ({ name, storageName: "tank", size: "8Mi" }));
-const guestSpec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU", kernel: "tiny" }, volumes };
+const volumes = ["root", "data", "uefi-vars", "tpm-state"].map((name) => ({ name, storageName: "tank", size: "4Mi" }));
+const guestSpec = {
+  resources: { cpu: 1, memory: "96Mi" },
+  machine: { driver: "QEMU", firmware: "UEFI", tpm: "Enabled" },
+  volumes: volumes.slice(0, 2),
+};
 const diskOf = (volume: string) => `/srv/tank/vm-100-${volume}/live/disk.raw`;
 const until = <T>(what: string, holds: () => Promise<T>) => waitFor(holds, 120_000, what, { intervalMs: 500 });
 
@@ -129,7 +133,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     );
     const guest = guests.get(`${namespace}/web`)?.metadata.uid ?? "";
     for (const { name: volume } of volumes)
-      await parts.storages.of("tank")?.ensureVolume({ vmid: 100, volume }, { sizeBytes: 8 * 2 ** 20, guest });
+      await parts.storages.of("tank")?.ensureVolume({ vmid: 100, volume }, { sizeBytes: 4 * 2 ** 20, guest });
   }
 
   before(async () => {
@@ -185,7 +189,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
   let first: string[] = [];
 
   it("read only what changed, and keep one snapshot as the base", async () => {
-    for (const { name } of volumes) await scribble(name, 4);
+    for (const { name } of volumes) await scribble(name, 2);
     first = digests();
     assert.equal((await backUp("first"))?.phase, "Completed");
     await scribble("data", 1);
@@ -229,7 +233,10 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     const obstacle = join(diskOf("data"), "../.disk.raw.partial");
     await sh(`mkdir ${obstacle}`);
     await assert.rejects(plugin("restore", "first", "--in-place"), /Failed/);
-    assert.deepEqual((await readJournal(machine.host, 100))?.volumes, [{ volume: "root" }, { volume: "data" }]);
+    assert.deepEqual(
+      (await readJournal(machine.host, 100))?.volumes,
+      volumes.map(({ name }) => ({ volume: name })),
+    );
     await sh(`rm -r ${obstacle}`);
     await plugin("restore", "first", "--in-place");
     assert.deepEqual([digests(), await readJournal(machine.host, 100)], [first, undefined]);
