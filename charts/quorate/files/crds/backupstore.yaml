@@ -171,6 +171,7 @@ spec:
                               message: not an absolute path; use letters, digits and . _ + - between slashes
                         version:
                           type: string
+                          maxLength: 3
                           pattern: '^(3|4\.[012])$'
                           description: 'Version of the protocol, in quotes: 3, 4.0, 4.1 or 4.2. Default: the highest that both sides have.'
                     cifs:
