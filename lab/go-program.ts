@@ -11,7 +11,7 @@ import { run } from "./run.ts";
  * @param folder name of a folder beside this file that holds go.mod, go.sum and the sources
  * @throws QuorateError `environment` when it is not built yet and there is no Go toolchain, or the build fails.
  */
-export async function ensureGoProgram(folder: "watchdog" | "witness", progress: Progress): Promise<string> {
+export async function ensureGoProgram(folder: "wan" | "watchdog" | "witness", progress: Progress): Promise<string> {
   const sources = join(import.meta.dirname, folder);
   const hash = createHash("sha256");
   for (const name of readdirSync(sources)

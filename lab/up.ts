@@ -165,7 +165,7 @@ async function bringUp(
 }
 
 /** Waits for all, also when one fails: nothing may go on behind a clean-up. Throws the first error. */
-async function all(work: readonly Promise<unknown>[]): Promise<void> {
+export async function all(work: readonly Promise<unknown>[]): Promise<void> {
   const failed = (await Promise.allSettled(work)).find((result) => result.status === "rejected");
   if (failed !== undefined) throw failed.reason;
 }
