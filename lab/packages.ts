@@ -6,6 +6,8 @@ import { run } from "./run.ts";
 /** Debian packages for the lab and for tests that use the parts of a host on this machine itself. */
 const PACKAGES = [
   "lxc",
+  "acl",
+  "attr",
   "mmdebstrap",
   "debian-archive-keyring",
   "iproute2",
