@@ -13,6 +13,10 @@ const OF_ONE_GUEST = [
   "machine.stateGeneration",
   "machine.networks[].macAddress",
   "machine.networks[].address",
+  "container.hostname",
+  "container.networks[].macAddress",
+  "container.networks[].address",
+  "container.networks[].ipv6Address",
 ];
 
 /** Both files with their blocks, by path from the root of the project. */
@@ -43,6 +47,7 @@ function copyOf(schema: Schema, path: string, isOverride: boolean): Schema {
   return {
     ...(title && { title: properties === undefined ? title : `${prefix}${title.replace(/^Guest/, "")}` }),
     ...rest,
+    ...(path === "container" && { description: "A system container, run by LXC." }),
     ...(isOverride && { description: `As spec.${path}. Default: the template's.` }),
     ...(schema.type === "string" && rules !== undefined && { "x-kubernetes-validations": rules }),
     ...(needed?.length && { required: needed }),

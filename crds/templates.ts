@@ -2,7 +2,7 @@
 import type { Guest } from "./types.ts";
 
 /** The fields of a Guest's spec that come from its template. */
-export const TEMPLATE_FIELDS = ["resources", "volumes", "machine", "readinessProbe"] as const;
+export const TEMPLATE_FIELDS = ["resources", "volumes", "machine", "container", "readinessProbe"] as const;
 
 /** The bound of `FoundGuest.template`. */
 const MAX_RECORD_LENGTH = 131_072;

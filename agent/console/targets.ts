@@ -11,7 +11,13 @@ const FOLLOW_MS = 500;
 /** A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected. */
 const BACKLOG_BYTES = 1024 * 1024;
 
-const OPENED = { Serial: "the serial console", VNC: "the screen", Log: "the console's log", Upload: "an upload" };
+const OPENED = {
+  Serial: "the serial console",
+  VNC: "the screen",
+  Log: "the console's log",
+  Upload: "an upload",
+  Exec: "a command",
+};
 
 export interface TargetsOptions {
   readonly node: string;
@@ -53,6 +59,7 @@ export class Targets {
       opened(guest, "ConsoleOpened");
       return this.#log(session, tunnel, signal);
     }
+    if (type === "Exec") throw new QuorateError("NotSupported", `guest "${name}" runs no commands; only containers do`);
     using _claim = type === "Serial" ? this.#claimSerial(session) : undefined;
     const socket = await access.connect({ namespace, name }, type);
     opened(guest, "ConsoleOpened");
