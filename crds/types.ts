@@ -73,6 +73,10 @@ export interface ClusterSpec {
    */
   storages?: ClusterStorage[];
   /**
+   * What containers may have of their hosts. A change takes effect at their next start. Default: nothing.
+   */
+  containers?: ClusterContainers;
+  /**
    * Range from which the vmid of a guest is chosen that gives none, the lowest that no guest of the cluster ever had.
    * Explicit ids may lie outside.
    */
@@ -256,6 +260,34 @@ export interface ClusterStorage {
  */
 export type StorageType = "ZFS" | "Btrfs" | "Directory";
 export const StorageType = ["ZFS", "Btrfs", "Directory"] as const;
+
+/**
+ * What containers may have of their hosts. A change takes effect at their next start. Default: nothing.
+ */
+export interface ClusterContainers {
+  /**
+   * Whether privileged containers start. Whoever may create a Guest can then become root on the hosts. Default false.
+   */
+  allowPrivileged?: boolean;
+  /**
+   * Folders of the hosts that containers may mount. Default: none.
+   */
+  hostFolders?: ClusterHostFolder[];
+}
+
+/**
+ * One folder. A folder in it needs an entry of its own.
+ */
+export interface ClusterHostFolder {
+  /**
+   * Absolute path on the nodes, without symbolic links.
+   */
+  path: string;
+  /**
+   * Whether containers may only read it. Default false.
+   */
+  readOnly?: boolean;
+}
 
 /**
  * Range from which the vmid of a guest is chosen that gives none, the lowest that no guest of the cluster ever had.
@@ -1110,6 +1142,10 @@ export interface ClusterNodeStatus {
    */
   machines?: NodeMachines;
   /**
+   * What the host has for containers. Absent without LXC, and then no container is placed on it.
+   */
+  containers?: NodeContainers;
+  /**
    * Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it
    * changes by more than a tenth, at most once a minute.
    */
@@ -1318,6 +1354,16 @@ export interface NodeMachines {
  */
 export type MachineAccelerator = "KVM" | "TCG";
 export const MachineAccelerator = ["KVM", "TCG"] as const;
+
+/**
+ * What the host has for containers. Absent without LXC, and then no container is placed on it.
+ */
+export interface NodeContainers {
+  /**
+   * The version of LXC.
+   */
+  lxcVersion: string;
+}
 
 /**
  * Measured load of the host and its guests over about a minute, for the scheduler Dynamic. Written when some of it
@@ -2001,8 +2047,8 @@ export type FenceDeviceOutcome = "Works" | "Failed" | "Mistaken";
 export const FenceDeviceOutcome = ["Works", "Failed", "Mistaken"] as const;
 
 /**
- * A virtual machine or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless it is under
- * HA: by an HAResource of the same name, or an HAPolicy that selects its labels. ReplicationJobs or a
+ * A virtual machine, a container or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless
+ * it is under HA: by an HAResource of the same name, or an HAPolicy that selects its labels. ReplicationJobs or a
  * ReplicationPolicy copy its disks to other hosts. Notes are the annotation quorate.dev/notes.
  */
 export interface Guest {
@@ -2040,8 +2086,8 @@ export interface GuestSpec {
    */
   runStrategy?: RunStrategy;
   /**
-   * A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them
-   * into this spec. Default: none.
+   * A new guest gets resources, volumes, readinessProbe, and machine or container from a GuestTemplate: the controllers
+   * write them into this spec. Default: none.
    */
   template?: GuestTemplateUse;
   /**
@@ -2082,7 +2128,8 @@ export interface GuestSpec {
    */
   machine?: GuestMachine;
   /**
-   * A system container (LXC). Not run by this version.
+   * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+   * Not run by this version.
    */
   container?: GuestContainer;
   /**
@@ -2100,8 +2147,8 @@ export type RunStrategy = "Always" | "Halted" | "Manual";
 export const RunStrategy = ["Always", "Halted", "Manual"] as const;
 
 /**
- * A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them
- * into this spec. Default: none.
+ * A new guest gets resources, volumes, readinessProbe, and machine or container from a GuestTemplate: the controllers
+ * write them into this spec. Default: none.
  */
 export interface GuestTemplateUse {
   /**
@@ -2136,6 +2183,10 @@ export interface GuestOverrides {
    * As spec.machine. Default: the template's.
    */
   machine?: OverrideMachine;
+  /**
+   * As spec.container. Default: the template's.
+   */
+  container?: OverrideContainer;
   /**
    * As spec.readinessProbe. Default: the template's.
    */
@@ -2184,6 +2235,10 @@ export interface OverrideVolume {
    * As spec.volumes[].bus. Default: the template's.
    */
   bus?: DiskBus;
+  /**
+   * As spec.volumes[].mountPath. Default: the template's.
+   */
+  mountPath?: string;
   /**
    * As spec.volumes[].replicate. Default: the template's.
    */
@@ -2443,6 +2498,156 @@ export interface OverrideNetworkData {
 }
 
 /**
+ * As spec.container. Default: the template's.
+ */
+export interface OverrideContainer {
+  /**
+   * As spec.container.image. Default: the template's.
+   */
+  image?: string;
+  /**
+   * As spec.container.privileged. Default: the template's.
+   */
+  privileged?: boolean;
+  /**
+   * As spec.container.idMap. Default: the template's.
+   */
+  idMap?: OverrideIdMapping[];
+  /**
+   * As spec.container.nesting. Default: the template's.
+   */
+  nesting?: boolean;
+  /**
+   * As spec.container.keyctl. Default: the template's.
+   */
+  keyctl?: boolean;
+  /**
+   * As spec.container.swap. Default: the template's.
+   */
+  swap?: string;
+  /**
+   * As spec.container.hostname. Default: the template's.
+   */
+  hostname?: string;
+  /**
+   * As spec.container.nameservers. Default: the template's.
+   */
+  nameservers?: string[];
+  /**
+   * As spec.container.searchDomains. Default: the template's.
+   */
+  searchDomains?: string[];
+  /**
+   * As spec.container.sshKeys. Default: the template's.
+   */
+  sshKeys?: string[];
+  /**
+   * As spec.container.networks. Default: the template's.
+   */
+  networks?: OverrideContainerNetwork[];
+  /**
+   * As spec.container.hostFolders. Default: the template's.
+   */
+  hostFolders?: OverrideHostFolder[];
+  /**
+   * As spec.container.config. Default: the template's.
+   */
+  config?: string;
+}
+
+/**
+ * As spec.container.idMap[]. Default: the template's.
+ */
+export interface OverrideIdMapping {
+  /**
+   * As spec.container.idMap[].type. Default: the template's.
+   */
+  type?: IdType;
+  /**
+   * As spec.container.idMap[].containerId. Default: the template's.
+   */
+  containerId?: number;
+  /**
+   * As spec.container.idMap[].hostId. Default: the template's.
+   */
+  hostId?: number;
+  /**
+   * As spec.container.idMap[].count. Default: the template's.
+   */
+  count?: number;
+}
+
+/**
+ * As spec.container.idMap[].type. Default: the template's.
+ */
+export type IdType = "User" | "Group";
+export const IdType = ["User", "Group"] as const;
+
+/**
+ * As spec.container.networks[]. Default: the template's.
+ */
+export interface OverrideContainerNetwork {
+  /**
+   * As spec.container.networks[].name. Default: the template's.
+   */
+  name: string;
+  /**
+   * As spec.container.networks[].bridge. Default: the template's.
+   */
+  bridge?: string;
+  /**
+   * As spec.container.networks[].macAddress. Default: the template's.
+   */
+  macAddress?: string;
+  /**
+   * As spec.container.networks[].vlan. Default: the template's.
+   */
+  vlan?: number;
+  /**
+   * As spec.container.networks[].address. Default: the template's.
+   */
+  address?: string;
+  /**
+   * As spec.container.networks[].gateway. Default: the template's.
+   */
+  gateway?: string;
+  /**
+   * As spec.container.networks[].ipv6Address. Default: the template's.
+   */
+  ipv6Address?: string;
+  /**
+   * As spec.container.networks[].ipv6Gateway. Default: the template's.
+   */
+  ipv6Gateway?: string;
+  /**
+   * As spec.container.networks[].dhcp. Default: the template's.
+   */
+  dhcp?: boolean;
+}
+
+/**
+ * As spec.container.hostFolders[]. Default: the template's.
+ */
+export interface OverrideHostFolder {
+  /**
+   * As spec.container.hostFolders[].name. Default: the template's.
+   */
+  name: string;
+  /**
+   * As spec.container.hostFolders[].hostPath. Default: the template's.
+   */
+  hostPath?: string;
+  /**
+   * As spec.container.hostFolders[].mountPath. Default: the template's.
+   */
+  mountPath?: string;
+  /**
+   * As spec.container.hostFolders[].readOnly. Default: the template's.
+   */
+  readOnly?: boolean;
+}
+
+/**
  * As spec.readinessProbe. Default: the template's.
  */
 export interface OverrideReadinessProbe {
@@ -2590,6 +2795,10 @@ export interface GuestVolume {
    * VirtIO. A change takes effect at the next start.
    */
   bus?: DiskBus;
+  /**
+   * Where a container sees the volume. Default: it is the container's root.
+   */
+  mountPath?: string;
   /**
    * Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory,
    * which is never replicated.
@@ -2841,14 +3050,154 @@ export interface GuestNetworkData {
 }
 
 /**
- * A system container (LXC). Not run by this version.
+ * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+ * Not run by this version.
  */
 export interface GuestContainer {
   /**
-   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Configuration of the LXC
-   * container, a template in which name, volumes, cpu and memory are filled in.
+   * Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is
+   * unpacked into the new root volume, and not read again. Default: none, for a guest with a source.
    */
-  config: string;
+  image?: string;
+  /**
+   * Root in the container is root on the host, and can break out. Needs Cluster.spec.containers.allowPrivileged. Default
+   * false. Cannot change.
+   */
+  privileged?: boolean;
+  /**
+   * Which ids of the host the container's users and groups have. Files are stored with these, on every node. Default:
+   * 65536 ids from 100000. Cannot change.
+   */
+  idMap?: GuestIdMapping[];
+  /**
+   * Lets the container make containers and sandboxes, as Docker and many units of systemd do. Default false.
+   */
+  nesting?: boolean;
+  /**
+   * Allows the system call keyctl, which Docker needs. Default false.
+   */
+  keyctl?: boolean;
+  /**
+   * Swap of the host that it may use beside its memory, for example 512Mi. Default: none.
+   */
+  swap?: string;
+  /**
+   * Its host name, with or without a domain. Default: the name of the guest.
+   */
+  hostname?: string;
+  /**
+   * DNS servers. With them, /etc/resolv.conf is replaced at each start. Default: what the image or DHCP says.
+   */
+  nameservers?: string[];
+  /**
+   * Domains in which short names are looked up, beside nameservers. Default: none.
+   */
+  searchDomains?: string[];
+  /**
+   * Public SSH keys of root. Keys that were added inside stay. Default: none.
+   */
+  sshKeys?: string[];
+  /**
+   * Network interfaces. Default: none.
+   */
+  networks?: GuestContainerNetwork[];
+  /**
+   * Folders of the host that it sees. They are in no copy, snapshot or backup. Default: none.
+   */
+  hostFolders?: GuestHostFolder[];
+  /**
+   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Further configuration of
+   * LXC, such as devices. It is read last. Default: none.
+   */
+  config?: string;
+}
+
+/**
+ * One range. Ranges must not overlap.
+ */
+export interface GuestIdMapping {
+  /**
+   * Which ids it maps. Default: both.
+   */
+  type?: IdType;
+  /**
+   * The first id in the container.
+   */
+  containerId: number;
+  /**
+   * The first id on the host.
+   */
+  hostId: number;
+  /**
+   * How many ids.
+   */
+  count: number;
+}
+
+/**
+ * One network interface.
+ */
+export interface GuestContainerNetwork {
+  /**
+   * Name of the interface in the container, for example eth0.
+   */
+  name: string;
+  /**
+   * Bridge of the host that it is plugged into, the same name on every node, for example br0.
+   */
+  bridge: string;
+  /**
+   * Hardware address, for example 52:54:00:12:34:56. Default: derived from cluster, vmid and name, so it stays the same.
+   */
+  macAddress?: string;
+  /**
+   * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+   * default VLAN.
+   */
+  vlan?: number;
+  /**
+   * Static IPv4 address with its prefix length, for example 192.0.2.10/24. Default: DHCP.
+   */
+  address?: string;
+  /**
+   * The default gateway for IPv4. Default: none.
+   */
+  gateway?: string;
+  /**
+   * Static IPv6 address with its prefix length, for example 2001:db8::10/64. Default: autoconfiguration.
+   */
+  ipv6Address?: string;
+  /**
+   * The default gateway for IPv6. Default: none.
+   */
+  ipv6Gateway?: string;
+  /**
+   * Whether it asks for an IPv4 address if it has no static one. With false and no address, its configuration is left to
+   * the container. Default true.
+   */
+  dhcp?: boolean;
+}
+
+/**
+ * One folder.
+ */
+export interface GuestHostFolder {
+  /**
+   * Name of the folder in this list, for example films.
+   */
+  name: string;
+  /**
+   * A path of Cluster.spec.containers.hostFolders.
+   */
+  hostPath: string;
+  /**
+   * Where the container sees it.
+   */
+  mountPath: string;
+  /**
+   * Whether the container may only read it. Default false.
+   */
+  readOnly?: boolean;
 }
 
 /**
@@ -2947,7 +3296,8 @@ export interface GuestStatus {
    */
   volumes?: GuestVolumeStatus[];
   /**
-   * IP addresses of a machine that runs, IPv4 first. From its guest agent, or else the static ones of its definition.
+   * IP addresses of a machine or container that runs, IPv4 first. From its guest agent or its interfaces, or else the
+   * static ones of its definition.
    */
   addresses?: string[];
   /**
@@ -3401,8 +3751,8 @@ export type GuestImageState = "Pending" | "Downloading" | "Converting" | "Ready"
 export const GuestImageState = ["Pending", "Downloading", "Converting", "Ready", "Failed"] as const;
 
 /**
- * What several machines have in common. A Guest names it in spec.template, and takes it once, when it is made. To edit
- * or delete a template changes no guest.
+ * What several machines or containers have in common. A Guest names it in spec.template, and takes it once, when it is
+ * made. To edit or delete a template changes no guest.
  */
 export interface GuestTemplate {
   apiVersion: "quorate.dev/v1alpha1";
@@ -3434,6 +3784,10 @@ export interface GuestTemplateSpec {
    * A virtual machine.
    */
   machine?: TemplateMachine;
+  /**
+   * A system container, run by LXC.
+   */
+  container?: TemplateContainer;
   /**
    * Says when a guest that runs also serves. Until it succeeds, the condition Ready is False. It never restarts or moves
    * the guest. Default: none, a guest that runs is Ready.
@@ -3487,6 +3841,10 @@ export interface TemplateVolume {
    * VirtIO. A change takes effect at the next start.
    */
   bus?: DiskBus;
+  /**
+   * Where a container sees the volume. Default: it is the container's root.
+   */
+  mountPath?: string;
   /**
    * Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory,
    * which is never replicated.
@@ -3701,6 +4059,140 @@ export interface TemplateNetworkData {
    * The key in it that holds the text.
    */
   key: string;
+}
+
+/**
+ * A system container, run by LXC.
+ */
+export interface TemplateContainer {
+  /**
+   * Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is
+   * unpacked into the new root volume, and not read again. Default: none, for a guest with a source.
+   */
+  image?: string;
+  /**
+   * Root in the container is root on the host, and can break out. Needs Cluster.spec.containers.allowPrivileged. Default
+   * false. Cannot change.
+   */
+  privileged?: boolean;
+  /**
+   * Which ids of the host the container's users and groups have. Files are stored with these, on every node. Default:
+   * 65536 ids from 100000. Cannot change.
+   */
+  idMap?: TemplateIdMapping[];
+  /**
+   * Lets the container make containers and sandboxes, as Docker and many units of systemd do. Default false.
+   */
+  nesting?: boolean;
+  /**
+   * Allows the system call keyctl, which Docker needs. Default false.
+   */
+  keyctl?: boolean;
+  /**
+   * Swap of the host that it may use beside its memory, for example 512Mi. Default: none.
+   */
+  swap?: string;
+  /**
+   * DNS servers. With them, /etc/resolv.conf is replaced at each start. Default: what the image or DHCP says.
+   */
+  nameservers?: string[];
+  /**
+   * Domains in which short names are looked up, beside nameservers. Default: none.
+   */
+  searchDomains?: string[];
+  /**
+   * Public SSH keys of root. Keys that were added inside stay. Default: none.
+   */
+  sshKeys?: string[];
+  /**
+   * Network interfaces. Default: none.
+   */
+  networks?: TemplateContainerNetwork[];
+  /**
+   * Folders of the host that it sees. They are in no copy, snapshot or backup. Default: none.
+   */
+  hostFolders?: TemplateHostFolder[];
+  /**
+   * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Further configuration of
+   * LXC, such as devices. It is read last. Default: none.
+   */
+  config?: string;
+}
+
+/**
+ * One range. Ranges must not overlap.
+ */
+export interface TemplateIdMapping {
+  /**
+   * Which ids it maps. Default: both.
+   */
+  type?: IdType;
+  /**
+   * The first id in the container.
+   */
+  containerId: number;
+  /**
+   * The first id on the host.
+   */
+  hostId: number;
+  /**
+   * How many ids.
+   */
+  count: number;
+}
+
+/**
+ * One network interface.
+ */
+export interface TemplateContainerNetwork {
+  /**
+   * Name of the interface in the container, for example eth0.
+   */
+  name: string;
+  /**
+   * Bridge of the host that it is plugged into, the same name on every node, for example br0.
+   */
+  bridge: string;
+  /**
+   * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+   * default VLAN.
+   */
+  vlan?: number;
+  /**
+   * The default gateway for IPv4. Default: none.
+   */
+  gateway?: string;
+  /**
+   * The default gateway for IPv6. Default: none.
+   */
+  ipv6Gateway?: string;
+  /**
+   * Whether it asks for an IPv4 address if it has no static one. With false and no address, its configuration is left to
+   * the container. Default true.
+   */
+  dhcp?: boolean;
+}
+
+/**
+ * One folder.
+ */
+export interface TemplateHostFolder {
+  /**
+   * Name of the folder in this list, for example films.
+   */
+  name: string;
+  /**
+   * A path of Cluster.spec.containers.hostFolders.
+   */
+  hostPath: string;
+  /**
+   * Where the container sees it.
+   */
+  mountPath: string;
+  /**
+   * Whether the container may only read it. Default false.
+   */
+  readOnly?: boolean;
 }
 
 /**
@@ -5717,7 +6209,8 @@ export interface ConsoleSession {
 export interface ConsoleSessionSpec {
   /**
    * Serial, VNC, Log: the serial console, the screen or the console's log of a Guest; these need the verb create on
-   * guests/console. Upload: the file of a GuestImage; this needs the verb create on guestimages.
+   * guests/console. Exec: a command as root in a container; this needs the verb create on guests/exec. Upload: the file
+   * of a GuestImage; this needs the verb create on guestimages.
    */
   type: ConsoleSessionType;
   /**
@@ -5744,10 +6237,11 @@ export interface ConsoleSessionSpec {
 
 /**
  * Serial, VNC, Log: the serial console, the screen or the console's log of a Guest; these need the verb create on
- * guests/console. Upload: the file of a GuestImage; this needs the verb create on guestimages.
+ * guests/console. Exec: a command as root in a container; this needs the verb create on guests/exec. Upload: the file
+ * of a GuestImage; this needs the verb create on guestimages.
  */
-export type ConsoleSessionType = "Serial" | "VNC" | "Log" | "Upload";
-export const ConsoleSessionType = ["Serial", "VNC", "Log", "Upload"] as const;
+export type ConsoleSessionType = "Serial" | "VNC" | "Log" | "Upload" | "Exec";
+export const ConsoleSessionType = ["Serial", "VNC", "Log", "Upload", "Exec"] as const;
 
 /**
  * The answer of the agent.

@@ -1,6 +1,6 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
 # An agent serves every ConsoleSession of its node, and names its user in an event. So the right to what the session opens is checked here, and so
-# is the name. The subresource guests/console exists only for this check. Its verb is "create", because "get" on all resources of the group, as
+# is the name. The subresources guests/console and guests/exec exist only for this check. Their verb is "create", because "get" on all resources of the group, as
 # quorate-view has it, includes subresources.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -20,12 +20,19 @@ spec:
       messageExpression: >-
         'spec.user of a ConsoleSession is the user who creates it; write "' + request.userInfo.username + '"'
     - expression: >-
-        object.spec.type == 'Upload' || authorizer.group('quorate.dev').resource('guests').subresource('console')
+        object.spec.type in ['Upload', 'Exec'] || authorizer.group('quorate.dev').resource('guests').subresource('console')
         .namespace(request.namespace).name(object.spec.targetName).check('create').allowed()
       reason: Forbidden
       messageExpression: >-
         'user "' + request.userInfo.username + '" may not open the console of guest "' + object.spec.targetName +
         '"; that needs the verb create on guests/console, as the roles quorate-console and quorate-admin have it'
+    - expression: >-
+        object.spec.type != 'Exec' || authorizer.group('quorate.dev').resource('guests').subresource('exec')
+        .namespace(request.namespace).name(object.spec.targetName).check('create').allowed()
+      reason: Forbidden
+      messageExpression: >-
+        'user "' + request.userInfo.username + '" may not run commands in guest "' + object.spec.targetName +
+        '"; that needs the verb create on guests/exec, as the role quorate-admin has it'
     - expression: >-
         object.spec.type != 'Upload' || authorizer.group('quorate.dev').resource('guestimages').namespace(request.namespace).check('create').allowed()
       reason: Forbidden

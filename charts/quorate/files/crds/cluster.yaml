@@ -568,6 +568,43 @@ spec:
                           - rule: oldSelf.hasValue()
                             optionalOldSelf: true
                             message: 'nodes is a former name; write nodeNames, or run: kubectl quorate upgrade -f FILE'
+                containers:
+                  title: ClusterContainers
+                  type: object
+                  description: 'What containers may have of their hosts. A change takes effect at their next start. Default: nothing.'
+                  properties:
+                    allowPrivileged:
+                      type: boolean
+                      description: Whether privileged containers start. Whoever may create a Guest can then become root on the hosts. Default false.
+                    hostFolders:
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - path
+                      description: 'Folders of the hosts that containers may mount. Default: none.'
+                      items:
+                        title: ClusterHostFolder
+                        type: object
+                        required:
+                          - path
+                        description: One folder. A folder in it needs an entry of its own.
+                        properties:
+                          path:
+                            type: string
+                            maxLength: 160
+                            description: Absolute path on the nodes, without symbolic links.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                message: >-
+                                  not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such
+                                  as /srv/films
+                              - rule: '!self.matches(''^/((bin|boot|dev|etc|lib|lib32|lib64|proc|root|run|sbin|sys|usr|var/(run|lib/(containerd|corosync|etcd|kubelet|quorate)))(/|$)|var(/lib)?$)'')'
+                                reason: FieldValueForbidden
+                                message: belongs to the system of the host; use a directory of its own, such as /srv/films
+                          readOnly:
+                            type: boolean
+                            description: Whether containers may only read it. Default false.
                 guestIds:
                   title: GuestIdRange
                   type: object

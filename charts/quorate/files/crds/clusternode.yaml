@@ -636,6 +636,18 @@ spec:
                         type: string
                         maxLength: 15
                         description: Name of one bridge.
+                containers:
+                  title: NodeContainers
+                  type: object
+                  x-kubernetes-map-type: atomic
+                  required:
+                    - lxcVersion
+                  description: What the host has for containers. Absent without LXC, and then no container is placed on it.
+                  properties:
+                    lxcVersion:
+                      type: string
+                      maxLength: 64
+                      description: The version of LXC.
                 usage:
                   title: NodeUsage
                   type: object

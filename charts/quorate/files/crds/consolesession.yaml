@@ -75,9 +75,10 @@ spec:
                 type:
                   title: ConsoleSessionType
                   type: string
-                  enum: [Serial, VNC, Log, Upload]
+                  enum: [Serial, VNC, Log, Upload, Exec]
                   description: >-
                     Serial, VNC, Log: the serial console, the screen or the console's log of a Guest; these need the verb create on guests/console.
+                    Exec: a command as root in a container; this needs the verb create on guests/exec.
                     Upload: the file of a GuestImage; this needs the verb create on guestimages.
                 targetName:
                   type: string

@@ -79,9 +79,9 @@ spec:
           title: Guest
           type: object
           description: >-
-            A virtual machine or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless it is under HA: by an HAResource of
-            the same name, or an HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to other hosts. Notes are the
-            annotation quorate.dev/notes.
+            A virtual machine, a container or a service that runs on one of the hosts. It runs as spec.runStrategy says, unless it is under HA: by an
+            HAResource of the same name, or an HAPolicy that selects its labels. ReplicationJobs or a ReplicationPolicy copy its disks to other hosts.
+            Notes are the annotation quorate.dev/notes.
           required:
             - spec
           x-kubernetes-validations:
@@ -155,6 +155,15 @@ spec:
                   fieldPath: .volumes
                   reason: FieldValueForbidden
                   message: only a machine boots from a volume; remove bootOrder
+                - rule: has(self.container) || !has(self.volumes) || !self.volumes.exists(volume, has(volume.mountPath))
+                  fieldPath: .volumes
+                  reason: FieldValueForbidden
+                  message: only a container mounts volumes; remove mountPath
+                - rule: >-
+                    !has(self.container) || has(self.container.config) || (has(self.volumes) && self.volumes.exists_one(volume,
+                    !has(volume.mountPath)))
+                  fieldPath: .volumes
+                  message: a container has one volume as its root; give it one without mountPath, and each other one a mountPath
                 - rule: has(self.machine) || !has(self.volumes) || !self.volumes.exists(volume, has(volume.bus))
                   fieldPath: .volumes
                   reason: FieldValueForbidden
@@ -224,8 +233,8 @@ spec:
                   required:
                     - name
                   description: >-
-                    A new machine gets resources, volumes, machine and readinessProbe from a GuestTemplate: the controllers write them into this spec.
-                    Default: none.
+                    A new guest gets resources, volumes, readinessProbe, and machine or container from a GuestTemplate: the controllers write them
+                    into this spec. Default: none.
                   x-kubernetes-validations:
                     - rule: '!has(oldSelf.takenSpec) || self.name == oldSelf.name'
                       fieldPath: .name
@@ -336,6 +345,17 @@ spec:
                                   - SCSI
                                   - SATA
                                 description: 'As spec.volumes[].bus. Default: the template''s.'
+                              mountPath:
+                                type: string
+                                maxLength: 160
+                                description: 'As spec.volumes[].mountPath. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                    message: >-
+                                      not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end,
+                                      such as /srv/data
+                                  - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                                    message: LXC mounts /dev, /proc and /sys itself; choose another path
                               replicate:
                                 type: boolean
                                 description: 'As spec.volumes[].replicate. Default: the template''s.'
@@ -666,6 +686,245 @@ spec:
                                 - Enabled
                                 - Disabled
                               description: 'As spec.machine.agent. Default: the template''s.'
+                        container:
+                          title: OverrideContainer
+                          type: object
+                          description: 'As spec.container. Default: the template''s.'
+                          properties:
+                            image:
+                              type: string
+                              minLength: 1
+                              maxLength: 128
+                              description: 'As spec.container.image. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                  message: not the name of an image; write a name such as debian-13, not a path
+                            privileged:
+                              type: boolean
+                              description: 'As spec.container.privileged. Default: the template''s.'
+                            idMap:
+                              type: array
+                              minItems: 1
+                              maxItems: 16
+                              x-kubernetes-list-type: atomic
+                              description: 'As spec.container.idMap. Default: the template''s.'
+                              items:
+                                title: OverrideIdMapping
+                                type: object
+                                description: 'As spec.container.idMap[]. Default: the template''s.'
+                                properties:
+                                  type:
+                                    title: IdType
+                                    type: string
+                                    enum:
+                                      - User
+                                      - Group
+                                    description: 'As spec.container.idMap[].type. Default: the template''s.'
+                                  containerId:
+                                    type: integer
+                                    format: int32
+                                    minimum: 0
+                                    maximum: 1000000000
+                                    description: 'As spec.container.idMap[].containerId. Default: the template''s.'
+                                  hostId:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 1000000000
+                                    description: 'As spec.container.idMap[].hostId. Default: the template''s.'
+                                  count:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 1000000000
+                                    description: 'As spec.container.idMap[].count. Default: the template''s.'
+                            nesting:
+                              type: boolean
+                              description: 'As spec.container.nesting. Default: the template''s.'
+                            keyctl:
+                              type: boolean
+                              description: 'As spec.container.keyctl. Default: the template''s.'
+                            swap:
+                              type: string
+                              maxLength: 24
+                              description: 'As spec.container.swap. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[0-9]{1,6}([kMG]|[KMG]i)$')
+                                  message: not a whole amount of memory; write it as in 512Mi or 2Gi
+                            hostname:
+                              type: string
+                              maxLength: 64
+                              description: 'As spec.container.hostname. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$')
+                                  message: not a host name; use letters, digits, inner dots and inner hyphens
+                            nameservers:
+                              type: array
+                              maxItems: 4
+                              x-kubernetes-list-type: atomic
+                              description: 'As spec.container.nameservers. Default: the template''s.'
+                              items:
+                                type: string
+                                maxLength: 45
+                                description: 'As spec.container.nameservers[]. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: isIP(self)
+                                    message: not an IP address; write one such as 192.0.2.53
+                            searchDomains:
+                              type: array
+                              maxItems: 6
+                              x-kubernetes-list-type: atomic
+                              description: 'As spec.container.searchDomains. Default: the template''s.'
+                              items:
+                                type: string
+                                maxLength: 253
+                                description: 'As spec.container.searchDomains[]. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$')
+                                    message: not a domain; write one such as example.org
+                            sshKeys:
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: atomic
+                              description: 'As spec.container.sshKeys. Default: the template''s.'
+                              items:
+                                type: string
+                                maxLength: 4096
+                                description: 'As spec.container.sshKeys[]. Default: the template''s.'
+                                x-kubernetes-validations:
+                                  - rule: '!self.contains(''PRIVATE KEY'')'
+                                    message: this is a private key; give the public one, from the file that ends in .pub
+                            networks:
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              description: 'As spec.container.networks. Default: the template''s.'
+                              items:
+                                title: OverrideContainerNetwork
+                                type: object
+                                description: 'As spec.container.networks[]. Default: the template''s.'
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 15
+                                    description: 'As spec.container.networks[].name. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-z]([a-z0-9-]*[a-z0-9])?$') && self != 'lo'
+                                        message: not a name for an interface; write one such as eth0
+                                  bridge:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 15
+                                    description: 'As spec.container.networks[].bridge. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_.-]*$')
+                                        message: not a bridge; write the name of a network interface of the host, such as br0
+                                      - rule: self != 'lo'
+                                        message: the loopback interface of the host is no bridge; write the name of one, such as br0
+                                  macAddress:
+                                    type: string
+                                    maxLength: 17
+                                    description: 'As spec.container.networks[].macAddress. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$')
+                                        message: not the hardware address of one interface; write it as in 52:54:00:12:34:56
+                                      - rule: self != '00:00:00:00:00:00'
+                                        message: no interface has this hardware address; write one such as 52:54:00:12:34:56, or leave it out
+                                  vlan:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 4094
+                                    description: 'As spec.container.networks[].vlan. Default: the template''s.'
+                                  address:
+                                    type: string
+                                    maxLength: 49
+                                    description: 'As spec.container.networks[].address. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isCIDR(self) && !self.contains(':')
+                                        message: not an IPv4 address with a prefix length; write it as in 192.0.2.10/24
+                                  gateway:
+                                    type: string
+                                    maxLength: 45
+                                    description: 'As spec.container.networks[].gateway. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isIP(self) && !self.contains(':')
+                                        message: not an IPv4 address; write one such as 192.0.2.1
+                                  ipv6Address:
+                                    type: string
+                                    maxLength: 49
+                                    description: 'As spec.container.networks[].ipv6Address. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isCIDR(self) && self.contains(':')
+                                        message: not an IPv6 address with a prefix length; write it as in 2001:db8::10/64
+                                  ipv6Gateway:
+                                    type: string
+                                    maxLength: 45
+                                    description: 'As spec.container.networks[].ipv6Gateway. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: isIP(self) && self.contains(':')
+                                        message: not an IPv6 address; write one such as 2001:db8::1
+                                  dhcp:
+                                    type: boolean
+                                    description: 'As spec.container.networks[].dhcp. Default: the template''s.'
+                            hostFolders:
+                              type: array
+                              maxItems: 16
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                                - name
+                              description: 'As spec.container.hostFolders. Default: the template''s.'
+                              items:
+                                title: OverrideHostFolder
+                                type: object
+                                description: 'As spec.container.hostFolders[]. Default: the template''s.'
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 32
+                                    description: 'As spec.container.hostFolders[].name. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                        message: not a name for a folder; use lower-case letters, digits and inner hyphens
+                                  hostPath:
+                                    type: string
+                                    maxLength: 160
+                                    description: 'As spec.container.hostFolders[].hostPath. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                        message: >-
+                                          not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the
+                                          end, such as /srv/films
+                                  mountPath:
+                                    type: string
+                                    maxLength: 160
+                                    description: 'As spec.container.hostFolders[].mountPath. Default: the template''s.'
+                                    x-kubernetes-validations:
+                                      - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                        message: >-
+                                          not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the
+                                          end, such as /srv/data
+                                      - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                                        message: LXC mounts /dev, /proc and /sys itself; choose another path
+                                  readOnly:
+                                    type: boolean
+                                    description: 'As spec.container.hostFolders[].readOnly. Default: the template''s.'
+                            config:
+                              type: string
+                              minLength: 1
+                              maxLength: 128
+                              description: 'As spec.container.config. Default: the template''s.'
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
                         readinessProbe:
                           title: OverrideReadinessProbe
                           type: object
@@ -949,6 +1208,17 @@ spec:
                         description: >-
                           How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A
                           change takes effect at the next start.
+                      mountPath:
+                        type: string
+                        maxLength: 160
+                        description: 'Where a container sees the volume. Default: it is the container''s root.'
+                        x-kubernetes-validations:
+                          - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                            message: >-
+                              not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such as
+                              /srv/data
+                          - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                            message: LXC mounts /dev, /proc and /sys itself; choose another path
                       replicate:
                         type: boolean
                         default: true
@@ -1387,17 +1657,276 @@ spec:
                 container:
                   title: GuestContainer
                   type: object
-                  required:
-                    - config
-                  description: A system container (LXC). Not run by this version.
+                  description: >-
+                    A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start. Not run by
+                    this version.
+                  x-kubernetes-validations:
+                    - rule: '!has(self.idMap) || !has(self.privileged) || !self.privileged'
+                      fieldPath: .idMap
+                      reason: FieldValueForbidden
+                      message: a privileged container has the ids of the host; remove idMap, or privileged
+                    - rule: >-
+                        (has(self.privileged) && self.privileged) == (has(oldSelf.privileged) && oldSelf.privileged) && has(self.idMap) ==
+                        has(oldSelf.idMap) && (!has(self.idMap) || self.idMap == oldSelf.idMap)
+                      reason: FieldValueForbidden
+                      message: privileged and idMap cannot change, because the owners of the container's files are stored with them; make another Guest
                   properties:
+                    image:
+                      type: string
+                      minLength: 1
+                      maxLength: 128
+                      description: >-
+                        Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is unpacked
+                        into the new root volume, and not read again. Default: none, for a guest with a source.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                          message: not the name of an image; write a name such as debian-13, not a path
+                    privileged:
+                      type: boolean
+                      description: >-
+                        Root in the container is root on the host, and can break out. Needs Cluster.spec.containers.allowPrivileged. Default false.
+                        Cannot change.
+                    idMap:
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      description: >-
+                        Which ids of the host the container's users and groups have. Files are stored with these, on every node. Default: 65536 ids
+                        from 100000. Cannot change.
+                      x-kubernetes-validations:
+                        - rule: '[''User'', ''Group''].all(t, self.exists(r, r.containerId == 0 && (!has(r.type) || r.type == t)))'
+                          message: root has no id on the host; add a range with containerId 0, for users and for groups
+                      items:
+                        title: GuestIdMapping
+                        type: object
+                        required:
+                          - containerId
+                          - hostId
+                          - count
+                        description: One range. Ranges must not overlap.
+                        properties:
+                          type:
+                            title: IdType
+                            type: string
+                            enum:
+                              - User
+                              - Group
+                            description: 'Which ids it maps. Default: both.'
+                          containerId:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                            maximum: 1000000000
+                            description: The first id in the container.
+                          hostId:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                            description: The first id on the host.
+                          count:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                            description: How many ids.
+                    nesting:
+                      type: boolean
+                      description: Lets the container make containers and sandboxes, as Docker and many units of systemd do. Default false.
+                    keyctl:
+                      type: boolean
+                      description: Allows the system call keyctl, which Docker needs. Default false.
+                    swap:
+                      type: string
+                      maxLength: 24
+                      description: 'Swap of the host that it may use beside its memory, for example 512Mi. Default: none.'
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[0-9]{1,6}([kMG]|[KMG]i)$')
+                          message: not a whole amount of memory; write it as in 512Mi or 2Gi
+                    hostname:
+                      type: string
+                      maxLength: 64
+                      description: 'Its host name, with or without a domain. Default: the name of the guest.'
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$')
+                          message: not a host name; use letters, digits, inner dots and inner hyphens
+                    nameservers:
+                      type: array
+                      maxItems: 4
+                      x-kubernetes-list-type: atomic
+                      description: 'DNS servers. With them, /etc/resolv.conf is replaced at each start. Default: what the image or DHCP says.'
+                      items:
+                        type: string
+                        maxLength: 45
+                        description: An IP address.
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: not an IP address; write one such as 192.0.2.53
+                    searchDomains:
+                      type: array
+                      maxItems: 6
+                      x-kubernetes-list-type: atomic
+                      description: 'Domains in which short names are looked up, beside nameservers. Default: none.'
+                      items:
+                        type: string
+                        maxLength: 253
+                        description: A domain.
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$')
+                            message: not a domain; write one such as example.org
+                    sshKeys:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      description: 'Public SSH keys of root. Keys that were added inside stay. Default: none.'
+                      items:
+                        type: string
+                        maxLength: 4096
+                        description: One public key, as a line of authorized_keys.
+                        x-kubernetes-validations:
+                          - rule: '!self.contains(''PRIVATE KEY'')'
+                            message: this is a private key; give the public one, from the file that ends in .pub
+                    networks:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'Network interfaces. Default: none.'
+                      items:
+                        title: GuestContainerNetwork
+                        type: object
+                        required:
+                          - name
+                          - bridge
+                        description: One network interface.
+                        x-kubernetes-validations:
+                          - rule: (has(self.address) || !has(self.gateway)) && (has(self.ipv6Address) || !has(self.ipv6Gateway))
+                            message: a gateway goes with a static address; give the address, or remove the gateway
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 15
+                            description: Name of the interface in the container, for example eth0.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z]([a-z0-9-]*[a-z0-9])?$') && self != 'lo'
+                                message: not a name for an interface; write one such as eth0
+                          bridge:
+                            type: string
+                            minLength: 1
+                            maxLength: 15
+                            description: Bridge of the host that it is plugged into, the same name on every node, for example br0.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_.-]*$')
+                                message: not a bridge; write the name of a network interface of the host, such as br0
+                              - rule: self != 'lo'
+                                message: the loopback interface of the host is no bridge; write the name of one, such as br0
+                          macAddress:
+                            type: string
+                            maxLength: 17
+                            description: 'Hardware address, for example 52:54:00:12:34:56. Default: derived from cluster, vmid and name, so it stays the same.'
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[0-9a-fA-F][02468aceACE](:[0-9a-fA-F]{2}){5}$')
+                                message: not the hardware address of one interface; write it as in 52:54:00:12:34:56
+                              - rule: self != '00:00:00:00:00:00'
+                                message: no interface has this hardware address; write one such as 52:54:00:12:34:56, or leave it out
+                          vlan:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 4094
+                            description: >-
+                              VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
+                              default VLAN.
+                          address:
+                            type: string
+                            maxLength: 49
+                            description: 'Static IPv4 address with its prefix length, for example 192.0.2.10/24. Default: DHCP.'
+                            x-kubernetes-validations:
+                              - rule: isCIDR(self) && !self.contains(':')
+                                message: not an IPv4 address with a prefix length; write it as in 192.0.2.10/24
+                          gateway:
+                            type: string
+                            maxLength: 45
+                            description: 'The default gateway for IPv4. Default: none.'
+                            x-kubernetes-validations:
+                              - rule: isIP(self) && !self.contains(':')
+                                message: not an IPv4 address; write one such as 192.0.2.1
+                          ipv6Address:
+                            type: string
+                            maxLength: 49
+                            description: 'Static IPv6 address with its prefix length, for example 2001:db8::10/64. Default: autoconfiguration.'
+                            x-kubernetes-validations:
+                              - rule: isCIDR(self) && self.contains(':')
+                                message: not an IPv6 address with a prefix length; write it as in 2001:db8::10/64
+                          ipv6Gateway:
+                            type: string
+                            maxLength: 45
+                            description: 'The default gateway for IPv6. Default: none.'
+                            x-kubernetes-validations:
+                              - rule: isIP(self) && self.contains(':')
+                                message: not an IPv6 address; write one such as 2001:db8::1
+                          dhcp:
+                            type: boolean
+                            description: >-
+                              Whether it asks for an IPv4 address if it has no static one. With false and no address, its configuration is left to the
+                              container. Default true.
+                    hostFolders:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'Folders of the host that it sees. They are in no copy, snapshot or backup. Default: none.'
+                      items:
+                        title: GuestHostFolder
+                        type: object
+                        required:
+                          - name
+                          - hostPath
+                          - mountPath
+                        description: One folder.
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 32
+                            description: Name of the folder in this list, for example films.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                message: not a name for a folder; use lower-case letters, digits and inner hyphens
+                          hostPath:
+                            type: string
+                            maxLength: 160
+                            description: A path of Cluster.spec.containers.hostFolders.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                message: >-
+                                  not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such
+                                  as /srv/films
+                          mountPath:
+                            type: string
+                            maxLength: 160
+                            description: Where the container sees it.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                message: >-
+                                  not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such
+                                  as /srv/data
+                              - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                                message: LXC mounts /dev, /proc and /sys itself; choose another path
+                          readOnly:
+                            type: boolean
+                            description: Whether the container may only read it. Default false.
                     config:
                       type: string
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Configuration of the LXC container, a
-                        template in which name, volumes, cpu and memory are filled in.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Further configuration of LXC, such as
+                        devices. It is read last. Default: none.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
@@ -1794,7 +2323,9 @@ spec:
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: atomic
-                  description: IP addresses of a machine that runs, IPv4 first. From its guest agent, or else the static ones of its definition.
+                  description: >-
+                    IP addresses of a machine or container that runs, IPv4 first. From its guest agent or its interfaces, or else the static ones of
+                    its definition.
                   items:
                     type: string
                     maxLength: 45

@@ -44,7 +44,7 @@ spec:
           title: GuestTemplate
           type: object
           description: >-
-            What several machines have in common. A Guest names it in spec.template, and takes it once, when it is made. To edit or delete a template
+            What several machines or containers have in common. A Guest names it in spec.template, and takes it once, when it is made. To edit or delete a template
             changes no guest.
           required: [spec]
           properties:
@@ -146,6 +146,15 @@ spec:
                           - SCSI
                           - SATA
                         description: How a machine sees the disk. SCSI is virtio-scsi. SATA needs no driver in the guest, and is the slowest. Default VirtIO. A change takes effect at the next start.
+                      mountPath:
+                        type: string
+                        maxLength: 160
+                        description: 'Where a container sees the volume. Default: it is the container''s root.'
+                        x-kubernetes-validations:
+                          - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                            message: not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such as /srv/data
+                          - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                            message: LXC mounts /dev, /proc and /sys itself; choose another path
                       replicate:
                         type: boolean
                         description: Whether the ReplicationJobs of the guest take this volume along. Default true. Without effect on type Directory, which is never replicated.
@@ -449,6 +458,218 @@ spec:
                         - Enabled
                         - Disabled
                       description: 'Whether the QEMU guest agent runs inside. Enabled: its file systems are frozen for the moment of a snapshot, and its addresses are shown. Default Disabled. The machine gets the channel to its agent at its next start.'
+                container:
+                  title: TemplateContainer
+                  type: object
+                  description: A system container, run by LXC.
+                  properties:
+                    image:
+                      type: string
+                      minLength: 1
+                      maxLength: 128
+                      description: 'Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is unpacked into the new root volume, and not read again. Default: none, for a guest with a source.'
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                          message: not the name of an image; write a name such as debian-13, not a path
+                    privileged:
+                      type: boolean
+                      description: Root in the container is root on the host, and can break out. Needs Cluster.spec.containers.allowPrivileged. Default false. Cannot change.
+                    idMap:
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      description: 'Which ids of the host the container''s users and groups have. Files are stored with these, on every node. Default: 65536 ids from 100000. Cannot change.'
+                      items:
+                        title: TemplateIdMapping
+                        type: object
+                        description: One range. Ranges must not overlap.
+                        required:
+                          - containerId
+                          - hostId
+                          - count
+                        properties:
+                          type:
+                            title: IdType
+                            type: string
+                            enum:
+                              - User
+                              - Group
+                            description: 'Which ids it maps. Default: both.'
+                          containerId:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                            maximum: 1000000000
+                            description: The first id in the container.
+                          hostId:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                            description: The first id on the host.
+                          count:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 1000000000
+                            description: How many ids.
+                    nesting:
+                      type: boolean
+                      description: Lets the container make containers and sandboxes, as Docker and many units of systemd do. Default false.
+                    keyctl:
+                      type: boolean
+                      description: Allows the system call keyctl, which Docker needs. Default false.
+                    swap:
+                      type: string
+                      maxLength: 24
+                      description: 'Swap of the host that it may use beside its memory, for example 512Mi. Default: none.'
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[0-9]{1,6}([kMG]|[KMG]i)$')
+                          message: not a whole amount of memory; write it as in 512Mi or 2Gi
+                    nameservers:
+                      type: array
+                      maxItems: 4
+                      x-kubernetes-list-type: atomic
+                      description: 'DNS servers. With them, /etc/resolv.conf is replaced at each start. Default: what the image or DHCP says.'
+                      items:
+                        type: string
+                        maxLength: 45
+                        description: An IP address.
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: not an IP address; write one such as 192.0.2.53
+                    searchDomains:
+                      type: array
+                      maxItems: 6
+                      x-kubernetes-list-type: atomic
+                      description: 'Domains in which short names are looked up, beside nameservers. Default: none.'
+                      items:
+                        type: string
+                        maxLength: 253
+                        description: A domain.
+                        x-kubernetes-validations:
+                          - rule: self.matches('^[a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?$')
+                            message: not a domain; write one such as example.org
+                    sshKeys:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      description: 'Public SSH keys of root. Keys that were added inside stay. Default: none.'
+                      items:
+                        type: string
+                        maxLength: 4096
+                        description: One public key, as a line of authorized_keys.
+                        x-kubernetes-validations:
+                          - rule: '!self.contains(''PRIVATE KEY'')'
+                            message: this is a private key; give the public one, from the file that ends in .pub
+                    networks:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'Network interfaces. Default: none.'
+                      items:
+                        title: TemplateContainerNetwork
+                        type: object
+                        description: One network interface.
+                        required:
+                          - name
+                          - bridge
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 15
+                            description: Name of the interface in the container, for example eth0.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z]([a-z0-9-]*[a-z0-9])?$') && self != 'lo'
+                                message: not a name for an interface; write one such as eth0
+                          bridge:
+                            type: string
+                            minLength: 1
+                            maxLength: 15
+                            description: Bridge of the host that it is plugged into, the same name on every node, for example br0.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_.-]*$')
+                                message: not a bridge; write the name of a network interface of the host, such as br0
+                              - rule: self != 'lo'
+                                message: the loopback interface of the host is no bridge; write the name of one, such as br0
+                          vlan:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 4094
+                            description: 'VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge''s default VLAN.'
+                          gateway:
+                            type: string
+                            maxLength: 45
+                            description: 'The default gateway for IPv4. Default: none.'
+                            x-kubernetes-validations:
+                              - rule: isIP(self) && !self.contains(':')
+                                message: not an IPv4 address; write one such as 192.0.2.1
+                          ipv6Gateway:
+                            type: string
+                            maxLength: 45
+                            description: 'The default gateway for IPv6. Default: none.'
+                            x-kubernetes-validations:
+                              - rule: isIP(self) && self.contains(':')
+                                message: not an IPv6 address; write one such as 2001:db8::1
+                          dhcp:
+                            type: boolean
+                            description: Whether it asks for an IPv4 address if it has no static one. With false and no address, its configuration is left to the container. Default true.
+                    hostFolders:
+                      type: array
+                      maxItems: 16
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      description: 'Folders of the host that it sees. They are in no copy, snapshot or backup. Default: none.'
+                      items:
+                        title: TemplateHostFolder
+                        type: object
+                        description: One folder.
+                        required:
+                          - name
+                          - hostPath
+                          - mountPath
+                        properties:
+                          name:
+                            type: string
+                            minLength: 1
+                            maxLength: 32
+                            description: Name of the folder in this list, for example films.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                message: not a name for a folder; use lower-case letters, digits and inner hyphens
+                          hostPath:
+                            type: string
+                            maxLength: 160
+                            description: A path of Cluster.spec.containers.hostFolders.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                message: not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such as /srv/films
+                          mountPath:
+                            type: string
+                            maxLength: 160
+                            description: Where the container sees it.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^(/[.]?[a-zA-Z0-9_][a-zA-Z0-9_.@+-]*)+$')
+                                message: not a path for a mount; write an absolute path of letters, digits and ._@+- without .. or a slash at the end, such as /srv/data
+                              - rule: '!self.matches(''^/(dev|proc|sys)(/|$)'')'
+                                message: LXC mounts /dev, /proc and /sys itself; choose another path
+                          readOnly:
+                            type: boolean
+                            description: Whether the container may only read it. Default false.
+                    config:
+                      type: string
+                      minLength: 1
+                      maxLength: 128
+                      description: 'Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Further configuration of LXC, such as devices. It is read last. Default: none.'
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
+                          message: not the name of a file in the image folder; write a name such as debian-12, not a path
                 readinessProbe:
                   title: TemplateReadinessProbe
                   type: object
