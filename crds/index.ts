@@ -9,11 +9,13 @@ import type {
   BackupStore,
   Cluster,
   ClusterNode,
+  ClusterPeer,
   ConsoleSession,
   DiskInventory,
   FailoverTest,
   Guest,
   GuestImage,
+  GuestMirror,
   GuestSnapshot,
   GuestTemplate,
   HAGroup,
@@ -21,6 +23,8 @@ import type {
   HAResource,
   HARule,
   Migration,
+  Mirror,
+  Promotion,
   RecoveryPoint,
   ReplicationJob,
   ReplicationPolicy,
@@ -101,6 +105,7 @@ export {
   whyQuorumNeeds,
 } from "./maintenance.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
+export * from "./mirrors.ts";
 export {
   AGENT_SIGNER,
   ARMED,
@@ -217,6 +222,10 @@ export const BACKUP_POLICIES: ResourceType<BackupPolicy> = namespaced("BackupPol
 export const BACKUPS: ResourceType<Backup> = namespaced("Backup", "backups");
 export const RESTORES: ResourceType<Restore> = namespaced("Restore", "restores");
 export const CONSOLE_SESSIONS: ResourceType<ConsoleSession> = namespaced("ConsoleSession", "consolesessions");
+export const CLUSTER_PEERS: ResourceType<ClusterPeer> = namespaced("ClusterPeer", "clusterpeers");
+export const MIRRORS: ResourceType<Mirror> = namespaced("Mirror", "mirrors");
+export const GUEST_MIRRORS: ResourceType<GuestMirror> = namespaced("GuestMirror", "guestmirrors");
+export const PROMOTIONS: ResourceType<Promotion> = namespaced("Promotion", "promotions");
 
 function namespaced(
   kind: string,

@@ -98,6 +98,10 @@ const files = [
   "backuppolicy",
   "backup",
   "restore",
+  "clusterpeer",
+  "mirror",
+  "guestmirror",
+  "promotion",
 ] as const;
 
 /** All definitions, read and parsed anew with each call. Needs the files of this folder, which the bundle does not hold. */

@@ -5,6 +5,7 @@
 
 import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./backups.ts";
 import { REQUEST_ANNOTATION } from "./lifecycle.ts";
+import { MIRROR_ANNOTATION } from "./mirrors.ts";
 import {
   HOST_OFF_ANNOTATION,
   POLICY_LABEL,
@@ -34,6 +35,7 @@ export const MANAGERS = {
   snapshots: "quorate-snapshots",
   drills: "quorate-drills",
   drain: "quorate-drain",
+  mirrors: "quorate-mirrors",
   ha: "quorate-ha",
   /** The condition StoreWentBack alone: it is written seldom. */
   haStore: "quorate-ha-store",
@@ -86,6 +88,7 @@ const POLICY_MARKS = [
 const SNAPSHOTS = { manager: MANAGERS.snapshots, who: "snapshots controller" };
 const DRILLS = { manager: MANAGERS.drills, who: "drills controller, of its clones" };
 const BACKUPS = { manager: MANAGERS.backups, who: "backups controller" };
+const MIRRORS = { manager: MANAGERS.mirrors, who: "mirrors controller" };
 const WORKING_AGENT = { manager: AGENT, who: "the agent of status.nodeName" };
 /** Of a Backup or Restore. The controller and the agent write it in turns. */
 const PHASE = [...status("observedGeneration", "phase", "completionTime", "progress"), ...conditions("Ready")];
@@ -312,6 +315,53 @@ export const WRITERS: readonly Writer[] = [
   },
   { kind: "ConsoleSession", ...OWN_AGENT, owns: ["status"], deletes: true },
   { kind: "ConsoleSession", manager: MANAGERS.console, who: "console controller", owns: [], deletes: true },
+  {
+    kind: "ClusterPeer",
+    ...MIRRORS,
+    owns: status("observedGeneration", "localTrustRoots", "guests", "lastContactTime", "conditions"),
+  },
+  { kind: "ClusterPeer", manager: AGENT, who: "each agent, the entry of its node", owns: status("nodes") },
+  { kind: "Mirror", ...MIRRORS, owns: ["status"] },
+  {
+    kind: "GuestMirror",
+    ...MIRRORS,
+    owns: [
+      "metadata.finalizers",
+      "spec",
+      ...status("observedGeneration", "role", "phase", "epoch", "mirrorName", "guestUid", "vmid", "nodeNames"),
+      ...status("request", "handover", "contactRequest", "clearance", "settings", "definition", "nextSyncTime"),
+      ...status("volumes", "refusal", "dataTime", "conditions"),
+    ],
+    creates: true,
+  },
+  {
+    kind: "GuestMirror",
+    manager: AGENT,
+    who: "the agent that hears the peer, sends, or holds volumes",
+    owns: status("peer", "sent", "transfer", "nodes"),
+    creates: true,
+  },
+  { kind: "Promotion", ...MIRRORS, owns: ["status"] },
+  {
+    kind: "Guest",
+    ...MIRRORS,
+    owns: [annotation(MIRROR_ANNOTATION)],
+    sets: [
+      "spec",
+      "metadata.labels",
+      annotation(PROVISIONED_ANNOTATION),
+      annotation(REQUEST_ANNOTATION),
+      ...status("nodeName", "vmid", "adoptedFrom", "lastNodeName", "volumes", "run", "hardware"),
+    ],
+    creates: true,
+  },
+  { kind: "HAResource", ...MIRRORS, owns: [], sets: ["spec"], creates: true },
+  {
+    kind: "Cluster",
+    ...MIRRORS,
+    owns: [],
+    sets: [annotation(USED_VMIDS_ANNOTATION), annotation(RESERVED_VMIDS_ANNOTATION)],
+  },
 ];
 
 /**

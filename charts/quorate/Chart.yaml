@@ -37,6 +37,10 @@ annotations:
     - {kind: BackupPolicy, version: v1alpha1, name: backuppolicies.quorate.dev, displayName: Backup policy, description: "Backs up all guests with certain labels"}
     - {kind: Backup, version: v1alpha1, name: backups.quorate.dev, displayName: Backup, description: "One backup of a guest"}
     - {kind: Restore, version: v1alpha1, name: restores.quorate.dev, displayName: Restore, description: "Brings a backup back"}
+    - {kind: ClusterPeer, version: v1alpha1, name: clusterpeers.quorate.dev, displayName: Cluster peer, description: "Another cluster, at a second site"}
+    - {kind: Mirror, version: v1alpha1, name: mirrors.quorate.dev, displayName: Mirror, description: "Mirrors guests to a peer"}
+    - {kind: GuestMirror, version: v1alpha1, name: guestmirrors.quorate.dev, displayName: Guest mirror, description: "The record of one mirrored guest"}
+    - {kind: Promotion, version: v1alpha1, name: promotions.quorate.dev, displayName: Promotion, description: "Makes this site the primary of guests"}
   artifacthub.io/crdsExamples: |
     - apiVersion: quorate.dev/v1alpha1
       kind: Cluster

@@ -56,11 +56,11 @@ rules:
     resources: [guestsnapshots, snapshotpolicies, failovertests]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   - apiGroups: [quorate.dev]
-    resources: [backupstores, backuppolicies, backups, restores]
+    resources: [backupstores, backuppolicies, backups, restores, clusterpeers, mirrors, promotions]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   # Agents make them.
   - apiGroups: [quorate.dev]
-    resources: [recoverypoints, diskinventories]
+    resources: [recoverypoints, diskinventories, guestmirrors]
     verbs: [get, list, watch, update, patch, delete, deletecollection]
   # The heartbeats and locks of the nodes, for "kubectl quorate status".
   - apiGroups: [coordination.k8s.io]

@@ -42,6 +42,16 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [backups]
     verbs: [create, delete]
+  - apiGroups: [quorate.dev]
+    resources: [clusterpeers, guestmirrors]
+    verbs: [get, list, watch]
+  - apiGroups: [quorate.dev]
+    resources: [clusterpeers/status, guestmirrors/status]
+    verbs: [patch]
+  # One for each guest that a peer offers.
+  - apiGroups: [quorate.dev]
+    resources: [guestmirrors]
+    verbs: [create]
   # Listed before each start: nothing is started that another node says it runs.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
