@@ -6814,3 +6814,815 @@ export interface RestoreStatus {
  */
 export type RestorePhase = "Pending" | "Preparing" | "Running" | "Completed" | "Failed";
 export const RestorePhase = ["Pending", "Preparing", "Running", "Completed", "Failed"] as const;
+
+/**
+ * Another cluster, at a second site: how its agents are reached and recognised, and what it may send here. Each site
+ * has one for the other.
+ */
+export interface ClusterPeer {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "ClusterPeer";
+  /**
+   * Who the peer is, and what is accepted from it.
+   */
+  spec: ClusterPeerSpec;
+  /**
+   * Written by the controllers. Each agent writes its entry of nodes.
+   */
+  status?: ClusterPeerStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Who the peer is, and what is accepted from it.
+ */
+export interface ClusterPeerSpec {
+  /**
+   * Where its agents are reached. Default: none, so only the peer opens connections.
+   */
+  addresses?: string[];
+  /**
+   * Certificates of the peer's authority. Several are there during a rotation. Removing one revokes it, and an empty
+   * list cuts the peer off.
+   */
+  trustRoots: string[];
+  /**
+   * A network as CIDR, on which agents listen for the peer too. Default: only the networks of the Cluster's links.
+   */
+  network?: string;
+  /**
+   * What the peer may send here. Default: nothing.
+   */
+  accept?: PeerAcceptance;
+}
+
+/**
+ * What the peer may send here. Default: nothing.
+ */
+export interface PeerAcceptance {
+  /**
+   * Guests that it may mirror here. Default: none.
+   */
+  guestNames?: string[];
+  /**
+   * Storages that take its volumes. Default: none.
+   */
+  storages?: PeerStorage[];
+  /**
+   * Bridges that its guests get when they are promoted. A guest with another one is not promoted. Default: none.
+   */
+  bridges?: PeerBridge[];
+  /**
+   * Bytes that the copies of all its guests may use together, for example 500Gi. Default: no limit.
+   */
+  room?: string;
+  /**
+   * Nodes that may hold the copies. Default: all that have the storages.
+   */
+  nodeNames?: string[];
+  /**
+   * Nodes here that hold each guest. The first receives it, and replicates it to the others. Default 1.
+   */
+  copies: number;
+  /**
+   * What a definition from the peer may hold beyond a plain guest. Each gives the peer's administrators power over the
+   * hosts here once the guest is promoted. Default: none.
+   */
+  privileges?: PeerPrivilege[];
+}
+
+/**
+ * One storage.
+ */
+export interface PeerStorage {
+  /**
+   * Its name at the peer.
+   */
+  from: string;
+  /**
+   * The storage of this Cluster. It must be of the same type.
+   */
+  to: string;
+}
+
+/**
+ * One bridge.
+ */
+export interface PeerBridge {
+  /**
+   * Its name at the peer.
+   */
+  from: string;
+  /**
+   * The bridge of the hosts here.
+   */
+  to: string;
+}
+
+/**
+ * HostFiles: a kernel, an initrd or folders of the host. RawConfig: libvirt XML, LXC configuration, privileged
+ * containers and id maps. Services: systemd units of the host. VLANs: any VLAN tag.
+ */
+export type PeerPrivilege = "HostFiles" | "RawConfig" | "Services" | "VLANs";
+export const PeerPrivilege = ["HostFiles", "RawConfig", "Services", "VLANs"] as const;
+
+/**
+ * Written by the controllers. Each agent writes its entry of nodes.
+ */
+export interface ClusterPeerStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * What the other site needs in its spec.trustRoots.
+   */
+  localTrustRoots?: string[];
+  /**
+   * How many guests are mirrored with it, in either direction.
+   */
+  guests?: number;
+  /**
+   * When any agent last heard it.
+   */
+  lastContactTime?: string;
+  /**
+   * The link of each node.
+   */
+  nodes?: PeerLink[];
+  /**
+   * One condition, Ready: an agent has a connection with the peer.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * One node.
+ */
+export interface PeerLink {
+  /**
+   * The ClusterNode.
+   */
+  name: string;
+  /**
+   * Whether it has a connection with the peer.
+   */
+  connected: boolean;
+  /**
+   * When it last heard the peer. Refreshed about once a minute.
+   */
+  lastContactTime?: string;
+  /**
+   * Why it is not connected, or what it refused last. One CamelCase word.
+   */
+  reason?: string;
+  /**
+   * Why, and what to do.
+   */
+  message?: string;
+}
+
+/**
+ * Mirrors guests to a ClusterPeer, with their definitions and HA settings. Each guest gets a GuestMirror at both
+ * sites. Deleting it stops the sending, and removes no data.
+ */
+export interface Mirror {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "Mirror";
+  /**
+   * Which guests are mirrored, where and when.
+   */
+  spec: MirrorSpec;
+  /**
+   * Written by the controllers.
+   */
+  status?: MirrorStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * Which guests are mirrored, where and when.
+ */
+export interface MirrorSpec {
+  /**
+   * The ClusterPeer. Cannot change.
+   */
+  peerName: string;
+  /**
+   * The Guests. Default: those of guestSelector.
+   */
+  guestNames?: string[];
+  /**
+   * Labels of the Guests, in place of guestNames. {} selects all of the namespace. Of several Mirrors that select a
+   * guest, the oldest has it.
+   */
+  guestSelector?: LabelSelector;
+  /**
+   * When the guests are sent, in the format of a ReplicationJob, such as "* /5" or "22:30". Default * /15, every 15
+   * minutes.
+   */
+  schedule: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * Seconds from one run to the next, in place of the schedule. Default: none, so the schedule counts.
+   */
+  intervalSeconds?: number;
+  /**
+   * Bytes that each guest may send in a second, with the unit, for example 50M. Default: no limit.
+   */
+  bandwidth?: string;
+  /**
+   * Snapshots that are kept beyond the one that the next run needs. Default: none.
+   */
+  retention: Retention;
+  /**
+   * Do not run by schedule. Default false. A run that is under way is finished.
+   */
+  suspend: boolean;
+  /**
+   * Any new value starts a run at once, for example the present time. Default: none.
+   */
+  runNow?: string;
+  /**
+   * Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
+   * again. Default false.
+   */
+  setAside: boolean;
+  /**
+   * What a guest does after all hosts of its site were off. WaitForPeer: it starts when the peer or a person says that
+   * it was not promoted meanwhile. Start: it starts, and may then run at both sites. Default WaitForPeer.
+   */
+  afterRestart: AfterSiteRestart;
+}
+
+/**
+ * What a guest does after all hosts of its site were off. WaitForPeer: it starts when the peer or a person says that
+ * it was not promoted meanwhile. Start: it starts, and may then run at both sites. Default WaitForPeer.
+ */
+export type AfterSiteRestart = "WaitForPeer" | "Start";
+export const AfterSiteRestart = ["WaitForPeer", "Start"] as const;
+
+/**
+ * Written by the controllers.
+ */
+export interface MirrorStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * How many guests it has.
+   */
+  guests?: number;
+  /**
+   * Each copy has all that its guest wrote until then. Absent while a guest has no copy.
+   */
+  oldestDataTime?: string;
+  /**
+   * One condition, Ready: all its GuestMirrors are.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * The record of one mirrored guest at this site. It has the name of the guest. The controllers make it for a Mirror,
+ * and an agent makes it when a peer offers a guest. Only the primary site starts the guest.
+ */
+export interface GuestMirror {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "GuestMirror";
+  /**
+   * It cannot be changed.
+   */
+  spec: GuestMirrorSpec;
+  /**
+   * The agents write peer, sent, transfer and nodes. The controllers write the rest.
+   */
+  status?: GuestMirrorStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * It cannot be changed.
+ */
+export interface GuestMirrorSpec {
+  /**
+   * The ClusterPeer.
+   */
+  peerName: string;
+  /**
+   * Identifies the guest at both sites. It is the uid of the Guest that was first mirrored.
+   */
+  id: string;
+}
+
+/**
+ * The agents write peer, sent, transfer and nodes. The controllers write the rest.
+ */
+export interface GuestMirrorStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Primary: the guest may run here. Standby: this site holds a copy. Absent while it is not known.
+   */
+  role?: MirrorRole;
+  /**
+   * Of a primary: Promoting (it waits for its disks or a Promotion), Active, Stopping and Sending (it hands the guest
+   * over). Of a standby: Demoting (the guest is stopped, since the peer was promoted), Releasing (its disks become
+   * copies), Released (the peer may take over), Following.
+   */
+  phase?: MirrorPhase;
+  /**
+   * Raised by each promotion. The site with the lower one stops its guest.
+   */
+  epoch?: number;
+  /**
+   * The Mirror that has the guest, at either site.
+   */
+  mirrorName?: string;
+  /**
+   * Uid of its Guest at this site. Absent while there is none.
+   */
+  guestUid?: string;
+  /**
+   * The number after which its volumes are named at this site.
+   */
+  vmid?: number;
+  /**
+   * The first node sends or receives. At a standby, it replicates to the others.
+   */
+  nodeNames?: string[];
+  /**
+   * The volumes that are sent, or at a standby those that are accepted. Absent while the guest is refused.
+   */
+  volumes?: MirroredVolume[];
+  /**
+   * At a standby: why the guest is not accepted.
+   */
+  refusal?: string;
+  /**
+   * Uid of the planned Promotion here that asks the peer for the guest.
+   */
+  request?: string;
+  /**
+   * Identifies the handover that this site is making.
+   */
+  handover?: string;
+  /**
+   * Changes whenever what the peer said may be outdated. peer.answers echoes it.
+   */
+  contactRequest?: string;
+  /**
+   * The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
+   */
+  clearance?: MirrorClearance;
+  /**
+   * The settings in force: those of the Mirror here, or else those that the peer sent.
+   */
+  settings?: MirrorSettings;
+  /**
+   * At a primary: the Guest and its HA settings in JSON, as the peer is told them.
+   */
+  definition?: string;
+  /**
+   * At a primary with a schedule: when the next run is due.
+   */
+  nextSyncTime?: string;
+  /**
+   * The standby's copy has all that the guest wrote until then.
+   */
+  dataTime?: string;
+  /**
+   * What the peer last said of this guest.
+   */
+  peer?: PeerStatement;
+  /**
+   * The last run from this site that succeeded.
+   */
+  sent?: MirrorRun;
+  /**
+   * The run that is under way, or that failed last. Absent after a success.
+   */
+  transfer?: MirrorTransfer;
+  /**
+   * What the volumes on each node record.
+   */
+  nodes?: MirrorVolumes[];
+  /**
+   * Ready: the summary. Fresh: the copy is no older than the schedule allows. Diverged: the peer was promoted while this
+   * site was the primary, and the mirror has not gone on yet.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Primary: the guest may run here. Standby: this site holds a copy. Absent while it is not known.
+ */
+export type MirrorRole = "Primary" | "Standby";
+export const MirrorRole = ["Primary", "Standby"] as const;
+
+/**
+ * Of a primary: Promoting (it waits for its disks or a Promotion), Active, Stopping and Sending (it hands the guest
+ * over). Of a standby: Demoting (the guest is stopped, since the peer was promoted), Releasing (its disks become
+ * copies), Released (the peer may take over), Following.
+ */
+export type MirrorPhase =
+  "Promoting" | "Active" | "Stopping" | "Sending" | "Demoting" | "Releasing" | "Released" | "Following";
+export const MirrorPhase = [
+  "Promoting",
+  "Active",
+  "Stopping",
+  "Sending",
+  "Demoting",
+  "Releasing",
+  "Released",
+  "Following",
+] as const;
+
+/**
+ * One volume.
+ */
+export interface MirroredVolume {
+  /**
+   * Its name.
+   */
+  name: string;
+  /**
+   * Its storage at this site.
+   */
+  storageName: string;
+  /**
+   * Its size.
+   */
+  size: string;
+}
+
+/**
+ * The guest may start while one of the witnesses is up. Absent while the site waits for its peer.
+ */
+export interface MirrorClearance {
+  /**
+   * Hosts that were up when this site was known to be the primary.
+   */
+  witnesses: string[];
+}
+
+/**
+ * The settings in force: those of the Mirror here, or else those that the peer sent.
+ */
+export interface MirrorSettings {
+  /**
+   * When the guests are sent, in the format of a ReplicationJob, such as "* /5" or "22:30". Default * /15, every 15
+   * minutes.
+   */
+  schedule: string;
+  /**
+   * Time zone of the schedule, for example Europe/Berlin. Default UTC.
+   */
+  timeZone: string;
+  /**
+   * Seconds from one run to the next, in place of the schedule. Default: none, so the schedule counts.
+   */
+  intervalSeconds?: number;
+  /**
+   * Bytes that each guest may send in a second, with the unit, for example 50M. Default: no limit.
+   */
+  bandwidth?: string;
+  /**
+   * Snapshots that are kept beyond the one that the next run needs. Default: none.
+   */
+  retention: Retention;
+  /**
+   * Do not run by schedule. Default false. A run that is under way is finished.
+   */
+  suspend: boolean;
+  /**
+   * Any new value starts a run at once, for example the present time. Default: none.
+   */
+  runNow?: string;
+  /**
+   * Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
+   * again. Default false.
+   */
+  setAside: boolean;
+  /**
+   * What a guest does after all hosts of its site were off. WaitForPeer: it starts when the peer or a person says that
+   * it was not promoted meanwhile. Start: it starts, and may then run at both sites. Default WaitForPeer.
+   */
+  afterRestart: AfterSiteRestart;
+}
+
+/**
+ * What the peer last said of this guest.
+ */
+export interface PeerStatement {
+  /**
+   * Its role.
+   */
+  role?: MirrorRole;
+  /**
+   * Its phase.
+   */
+  phase?: MirrorPhase;
+  /**
+   * Its epoch.
+   */
+  epoch: number;
+  /**
+   * Its planned Promotion that asks for the guest.
+   */
+  request?: string;
+  /**
+   * Its node that sends or receives.
+   */
+  nodeName?: string;
+  /**
+   * Why it does not accept the guest.
+   */
+  refusal?: string;
+  /**
+   * Its copy, or the one that it sent last, has all that the guest wrote until then.
+   */
+  dataTime?: string;
+  /**
+   * Whether the guest runs there.
+   */
+  running?: boolean;
+  /**
+   * The last snapshot that it sent completely.
+   */
+  snapshotName?: string;
+  /**
+   * The Mirror that has the guest.
+   */
+  mirrorName?: string;
+  /**
+   * Its settings.
+   */
+  settings?: MirrorSettings;
+  /**
+   * The Guest and its HA settings in JSON. It is data until a Promotion here has checked it.
+   */
+  definition?: string;
+  /**
+   * The contactRequest that the agent had read before it heard this.
+   */
+  answers?: string;
+  /**
+   * When an agent first heard this.
+   */
+  heardTime?: string;
+}
+
+/**
+ * The last run from this site that succeeded.
+ */
+export interface MirrorRun {
+  /**
+   * The epoch in which it ran.
+   */
+  epoch: number;
+  /**
+   * The snapshot that the peer has.
+   */
+  snapshotName: string;
+  /**
+   * It has all that the guest wrote until then.
+   */
+  dataTime: string;
+  /**
+   * Of the last run of a handover, which began in the phase Sending: status.handover.
+   */
+  handover?: string;
+  /**
+   * The settings.runNow for which it ran.
+   */
+  runNow?: string;
+  /**
+   * Bytes that were sent.
+   */
+  bytes?: number;
+  /**
+   * Whether a volume was sent completely, and not as a difference.
+   */
+  full?: boolean;
+  /**
+   * How long it took.
+   */
+  milliseconds?: number;
+}
+
+/**
+ * The run that is under way, or that failed last. Absent after a success.
+ */
+export interface MirrorTransfer {
+  /**
+   * Whether it runs.
+   */
+  state: MirrorTransferState;
+  /**
+   * When it began.
+   */
+  startTime?: string;
+  /**
+   * Bytes done.
+   */
+  bytes?: number;
+  /**
+   * Bytes in all, if known.
+   */
+  total?: number;
+  /**
+   * Why it failed, one CamelCase word.
+   */
+  reason?: string;
+  /**
+   * Why, and what to do.
+   */
+  message?: string;
+}
+
+/**
+ * Whether it runs.
+ */
+export type MirrorTransferState = "Running" | "Failed";
+export const MirrorTransferState = ["Running", "Failed"] as const;
+
+/**
+ * The guest's volumes on one node.
+ */
+export interface MirrorVolumes {
+  /**
+   * The ClusterNode.
+   */
+  name: string;
+  /**
+   * Primary: they are the guest's disks. Standby: they are copies.
+   */
+  role?: MirrorRole;
+  /**
+   * The epoch that they record.
+   */
+  epoch?: number;
+  /**
+   * Of copies: the newest snapshot that all of them have.
+   */
+  snapshotName?: string;
+  /**
+   * It has all that the guest wrote until then.
+   */
+  dataTime?: string;
+  /**
+   * The highest run of the guest that they record.
+   */
+  run?: number;
+  /**
+   * The volumes that are complete.
+   */
+  volumeNames?: string[];
+  /**
+   * Bytes that they use.
+   */
+  bytes?: number;
+  /**
+   * Why they cannot be made what the phase asks for, one CamelCase word.
+   */
+  reason?: string;
+  /**
+   * Why, and what to do.
+   */
+  message?: string;
+}
+
+/**
+ * Makes this site the primary of mirrored guests, and starts them here in their start order. It is carried out once.
+ */
+export interface Promotion {
+  apiVersion: "quorate.dev/v1alpha1";
+  kind: "Promotion";
+  /**
+   * It cannot be changed.
+   */
+  spec: PromotionSpec;
+  /**
+   * Written by the controllers.
+   */
+  status?: PromotionStatus;
+  metadata: ObjectMeta;
+}
+
+/**
+ * It cannot be changed.
+ */
+export interface PromotionSpec {
+  /**
+   * The guests. Default: those of mirrorName.
+   */
+  guestNames?: string[];
+  /**
+   * All guests of this Mirror, which may be at the peer. Default: those of guestNames.
+   */
+  mirrorName?: string;
+  /**
+   * Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it
+   * wrote since its last run is missing. Default Planned.
+   */
+  type: PromotionType;
+  /**
+   * For Unplanned: the name of the ClusterPeer, to confirm that its hosts are off. If that is not true, the guests run
+   * twice. No default.
+   */
+  confirmPeerIsOff?: string;
+  /**
+   * For Unplanned: a guest whose copy is older is not promoted. No default.
+   */
+  acceptDataAgeSeconds?: number;
+}
+
+/**
+ * Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it
+ * wrote since its last run is missing. Default Planned.
+ */
+export type PromotionType = "Planned" | "Unplanned";
+export const PromotionType = ["Planned", "Unplanned"] as const;
+
+/**
+ * Written by the controllers.
+ */
+export interface PromotionStatus {
+  /**
+   * The metadata.generation of the spec that this status answers.
+   */
+  observedGeneration?: number;
+  /**
+   * Failed: at least one guest was not promoted, or did not start.
+   */
+  phase?: PromotionPhase;
+  /**
+   * When it began.
+   */
+  startTime?: string;
+  /**
+   * When it was completed or failed.
+   */
+  completionTime?: string;
+  /**
+   * Its guests, in their start order.
+   */
+  guests?: PromotedGuest[];
+  /**
+   * One condition, Ready: all guests are promoted.
+   */
+  conditions?: Condition[];
+}
+
+/**
+ * Failed: at least one guest was not promoted, or did not start.
+ */
+export type PromotionPhase = "Running" | "Completed" | "Failed";
+export const PromotionPhase = ["Running", "Completed", "Failed"] as const;
+
+/**
+ * One guest.
+ */
+export interface PromotedGuest {
+  /**
+   * The guest.
+   */
+  name: string;
+  /**
+   * Waiting: for the peer. Preparing: its disks and its Guest are made ready, or it waits for its turn.
+   */
+  phase: GuestPromotionPhase;
+  /**
+   * The epoch of its GuestMirror when the Promotion began.
+   */
+  fromEpoch?: number;
+  /**
+   * It goes on with all that it wrote until then.
+   */
+  dataTime?: string;
+  /**
+   * When it was seen to run here.
+   */
+  startTime?: string;
+  /**
+   * What it waits for, or why it failed. One CamelCase word.
+   */
+  reason?: string;
+  /**
+   * Why, and what to do.
+   */
+  message?: string;
+}
+
+/**
+ * Waiting: for the peer. Preparing: its disks and its Guest are made ready, or it waits for its turn.
+ */
+export type GuestPromotionPhase = "Waiting" | "Preparing" | "Starting" | "Completed" | "Failed";
+export const GuestPromotionPhase = ["Waiting", "Preparing", "Starting", "Completed", "Failed"] as const;

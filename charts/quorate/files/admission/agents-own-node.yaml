@@ -1,7 +1,8 @@
 # Made from crds/ by charts/quorate/generate.ts; edit it there.
 # An agent is root on its host. Its token must not give access to more than that host. So an agent writes only the status of its own
 # node's objects, only the fields that belong to agents, and only its own node's Lease. It also makes and deletes its node's RecoveryPoints,
-# and makes its DiskInventory and the Backups that it finds in a store. Of a GuestImage, it writes its node's entry. It creates GuestSnapshots only for snapshots that exist.
+# and makes its DiskInventory and the Backups that it finds in a store. Of a GuestImage, ClusterPeer or GuestMirror, it writes its node's entry. It creates
+# GuestSnapshots only for snapshots that exist. Any agent may hear a peer, so any creates GuestMirrors and writes what the peer said.
 #
 # Agents are the service account quorate-agent (its tokens are bound to the pod's node) or, on hosts that are no Kubernetes node,
 # users named quorate:agent:<namespace>:<node>.
@@ -41,7 +42,7 @@ spec:
         variables.kind == 'diskinventories' ? string((oldObject == null ? object : oldObject).metadata.name) :
         variables.kind == 'recoverypoints' ? string((oldObject == null ? object : oldObject).spec.location.node) :
         variables.kind == 'consolesessions' ? string(oldObject.spec.nodeName) :
-        variables.kind == 'guestimages' ? variables.node :
+        variables.kind in ['guestimages', 'clusterpeers', 'guestmirrors'] ? variables.node :
         variables.kind == 'backups' && (oldObject == null ? object : oldObject).spec.?id.hasValue() ? variables.node :
         variables.kind in ['backupstores', 'backups', 'restores'] && oldObject != null ? string(oldObject.?status.?nodeName.orValue('')) :
         variables.kind == 'guestsnapshots' ? (oldObject == null ? variables.node : string(oldObject.?status.?nodeName.orValue(''))) :
@@ -57,6 +58,8 @@ spec:
         'backupstores': ['observedGeneration', 'nodeName', 'request', 'nextVerificationTime'],
         'backups': ['nodeName'],
         'restores': ['nodeName', 'guestName'],
+        'clusterpeers': ['observedGeneration', 'localTrustRoots', 'guests', 'lastContactTime', 'conditions'],
+        'guestmirrors': ['observedGeneration', 'role', 'phase', 'epoch', 'mirrorName', 'guestUid', 'vmid', 'nodeNames', 'volumes', 'refusal', 'request', 'handover', 'contactRequest', 'clearance', 'settings', 'definition', 'nextSyncTime', 'dataTime', 'conditions'],
         'guestimages': ['observedGeneration', 'digest', 'summary', 'conditions'],
         'haresources': ['observedGeneration', 'state', 'nodeName', 'targetNodeName', 'homeNodeName', 'guarded', 'lastTransitionTime', 'message', 'command', 'requestId', 'attempts', 'lastFailover', 'conditions'],
         'replicationjobs': ['observedGeneration', 'jobId', 'sourceNodeName', 'targetNodeName', 'nextSyncTime'],
@@ -91,7 +94,7 @@ spec:
         (variables.kind == 'recoverypoints' && request.operation != 'UPDATE' && variables.owner == variables.node) ||
         (variables.kind == 'backups' && request.operation == 'CREATE' && variables.owner == variables.node && object.spec.state == 'Kept') ||
         (variables.kind == 'backups' && request.operation == 'DELETE' && (variables.owner == variables.node || oldObject.?status.?id.hasValue())) ||
-        (variables.kind == 'diskinventories' && request.operation == 'CREATE' && variables.owner == variables.node) ||
+        (variables.kind in ['diskinventories', 'guestmirrors'] && request.operation == 'CREATE' && variables.owner == variables.node) ||
         (variables.kind == 'guestsnapshots' && request.operation == 'CREATE' && 'quorate.dev/found' in object.metadata.?annotations.orValue({})) ||
         (variables.kind == 'consolesessions' && request.operation == 'DELETE' && variables.owner == variables.node)
       reason: Forbidden
@@ -122,11 +125,11 @@ spec:
       messageExpression: >-
         'the agent of node "' + variables.node + '" may not say that the guest "' + request.name + '" is on another node'
     - expression: >-
-        !variables.writesStatus || variables.kind != 'guestimages' ||
+        !variables.writesStatus || !(variables.kind in ['guestimages', 'clusterpeers', 'guestmirrors']) ||
         object.?status.?nodes.orValue([]).filter(n, n.name != variables.node) == oldObject.?status.?nodes.orValue([]).filter(n, n.name != variables.node)
       reason: Forbidden
       messageExpression: >-
-        'the agent of node "' + variables.node + '" may write only its own entry in status.nodes of GuestImage "' + request.name + '"'
+        'the agent of node "' + variables.node + '" may write only its own entry in status.nodes of ' + request.kind.kind + ' "' + request.name + '"'
     - expression: >-
         variables.ours || (request.operation != 'DELETE' && object.metadata.name == variables.lease)
       reason: Forbidden

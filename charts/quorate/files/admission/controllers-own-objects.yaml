@@ -54,10 +54,11 @@ spec:
         variables.kind != 'guests' || [object == null ? oldObject : object].all(guest,
         has(guest.spec.source) && 'quorate.dev/failover-test' in guest.metadata.?labels.orValue({})) ||
         (request.operation == 'CREATE' && object.spec.?source.?backup.hasValue() &&
-        'quorate.dev/restore' in object.metadata.?annotations.orValue({}) && object.spec.?runStrategy.orValue('') != 'Always')
+        'quorate.dev/restore' in object.metadata.?annotations.orValue({}) && object.spec.?runStrategy.orValue('') != 'Always') ||
+        (request.operation == 'CREATE' && 'quorate.dev/mirror' in object.metadata.?annotations.orValue({}))
       reason: Forbidden
       messageExpression: >-
-        'the controllers of Quorate may create and delete only the clones of drills, and create the stopped guests of Restores, not Guest "' + variables.name + '"'
+        'the controllers of Quorate may create and delete only the clones of drills, and create the stopped guests of Restores and the guests of Promotions, not Guest "' + variables.name + '"'
     - expression: >-
         variables.kind != 'clusternodes' ||
         object.metadata.?annotations[?'quorate.dev/reboot'] == oldObject.metadata.?annotations[?'quorate.dev/reboot']
