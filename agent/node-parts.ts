@@ -54,7 +54,7 @@ export type NodeParts = HostParts & GuestParts & ReturnType<typeof reportParts>;
 /** The functions of guests that the agent and its reports need. */
 export interface GuestParts {
   readonly storages: Storages;
-  readonly drivers: Pick<Guests, "close" | "confinement" | "remaining" | "resumeForgotten" | "upkeep">;
+  readonly drivers: Pick<Guests, "close" | "confinement" | "containers" | "remaining" | "resumeForgotten" | "upkeep">;
   readonly machines: Pick<MachineSupport, "look" | "offer">;
   readonly media: Pick<GuestMedia, "close" | "look">;
   readonly health: Pick<GuestHealth, "check">;
@@ -126,7 +126,8 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
     host,
     support: machines,
     storage: (name) => storages.of(name),
-    image: (name) => media.image(name),
+    image: (name, kind) => media.image(name, kind),
+    allowedToContainers: () => caches.cluster()?.spec.containers,
     ownerOfUnit: (unit) => caches.guestOfUnit(unit),
     otherNodes: () => caches.nodes().map(({ status }) => status?.machines),
     onEvent,
@@ -335,6 +336,7 @@ function reportParts(
     usage: () => load.usage,
     confinement: () => drivers.confinement,
     machines: () => machines.offer,
+    containers: () => drivers.containers,
     storages: () => inventory.storages,
     found,
     fencing: () => fencing.status,

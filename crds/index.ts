@@ -45,6 +45,7 @@ export {
 } from "./backups.ts";
 export { conditionOf, type Finding, findCondition } from "./conditions.ts";
 export { SESSION_LIMIT_MS } from "./console-session.ts";
+export { networksOf, whyNotAllowed } from "./containers.ts";
 export { type DecidedState, isDecided } from "./decided-state.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./fence-request.ts";
 export { FORMER_NAMES, type FormerName, keepsName, placeOf, UPGRADE_MANAGER } from "./former-names.ts";

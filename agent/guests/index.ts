@@ -1,5 +1,6 @@
 /** Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line in registry.ts. */
-export type { ConsoleAccess } from "./console-access.ts";
+export type { ConsoleAccess, Execution } from "./console-access.ts";
+export { lxcVersion } from "./container/index.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
 export type {
   Disk,

@@ -1,13 +1,14 @@
+import { ContainerDriver, type ContainerOptions } from "./container/index.ts";
 import type { GuestDriver } from "./driver.ts";
 import { QemuDriver, type QemuOptions } from "./qemu/index.ts";
 import { ServiceDriver } from "./service/index.ts";
 
-export interface DriversOptions extends QemuOptions {
+export interface DriversOptions extends QemuOptions, ContainerOptions {
   /** The name of the Guest that owns this unit. Of several, the oldest counts. Default: the guest that is asked for. */
   readonly ownerOfUnit?: (unit: string) => string | undefined;
 }
 
 /** All drivers of this host. A new one is a folder here, a line here, and a line in shapes.ts. */
 export function openDrivers(options: DriversOptions): readonly GuestDriver[] {
-  return [new QemuDriver(options), new ServiceDriver(options)];
+  return [new QemuDriver(options), new ContainerDriver(options), new ServiceDriver(options)];
 }

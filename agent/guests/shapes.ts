@@ -1,6 +1,7 @@
+import { CONTAINER } from "./container/index.ts";
 import type { GuestShape } from "./driver.ts";
 import { MACHINE } from "./qemu/index.ts";
 import { SERVICE } from "./service/index.ts";
 
 /** The guests of each driver, in the order of registry.ts. */
-export const SHAPES: readonly GuestShape[] = [MACHINE, SERVICE];
+export const SHAPES: readonly GuestShape[] = [MACHINE, CONTAINER, SERVICE];
