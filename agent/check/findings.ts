@@ -2,7 +2,7 @@
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { CONF_PATH, judgePresentConf, readVersion } from "../corosync/index.ts";
-import { MachineSupport } from "../guests/index.ts";
+import { lxcVersion, MachineSupport } from "../guests/index.ts";
 import { type Host, isUnitActive } from "../host/index.ts";
 import { Storages } from "../storage/index.ts";
 import { watchdogHolder } from "../watchdog/index.ts";
@@ -37,6 +37,7 @@ export async function checkHost(host: Host, node: string, storages: readonly Clu
     ...here.map((each) => [`storage ${each.name}`, () => storage(host, node, each)] as const),
     ...(storages.length > 0 ? [] : [["storage", () => anyStorage(host)] as const]),
     ["machines", () => machines(host)],
+    ["containers", () => containers(host)],
   ];
   const findings: Finding[] = [];
   for (const [check, look] of checks) {
@@ -139,7 +140,7 @@ async function anyStorage(host: Host): Promise<Verdict> {
 async function machines(host: Host): Promise<Verdict> {
   const { version, accelerator, firmware = [], tpm, bridges = [] } = await new MachineSupport({ host }).look();
   if (version === undefined)
-    return ["Warning", "without QEMU, only services run here; install qemu-system-x86 and qemu-utils"];
+    return ["Warning", "without QEMU, no machines run here; install qemu-system-x86 and qemu-utils"];
   const lacks = [
     accelerator !== "KVM" && "without KVM, machines are emulated and slow: enable virtualization in the firmware",
     (await absent(host, ["qemu-img"])).length > 0 && "images need qemu-img: install qemu-utils",
@@ -150,6 +151,17 @@ async function machines(host: Host): Promise<Verdict> {
   return lacks.length > 0
     ? ["Warning", lacks.join("; ")]
     : ["OK", `QEMU ${version} with KVM; bridges: ${bridges.slice(0, 8).join(", ")}`];
+}
+
+async function containers(host: Host): Promise<Verdict> {
+  const version = await lxcVersion(host);
+  if (version === undefined) return ["Warning", "without LXC, no containers run here; install lxc, lxcfs and rsync"];
+  const lacks = [
+    Number.parseInt(version, 10) < 4 && `LXC is ${version}: install 4.0 or later`,
+    (await absent(host, ["lxcfs"])).length > 0 && "without lxcfs, a container sees the host's memory and CPUs",
+    (await absent(host, ["rsync"])).length > 0 && "restoring a container needs rsync",
+  ].filter(Boolean);
+  return lacks.length > 0 ? ["Warning", lacks.join("; ")] : ["OK", `LXC ${version}`];
 }
 
 async function absent(host: Host, programs: readonly string[]): Promise<string[]> {

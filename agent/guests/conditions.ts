@@ -23,7 +23,7 @@ export interface GuestFacts extends Health {
 }
 
 const FAULTS: ReadonlySet<string> = new Set([
-  ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost"],
+  ...["NoSpace", "IOError", "Panicked", "WatchdogFired", "EmulatorError", "NetworkLost", "TPMLost", "NotConfigured"],
   ...[CRASH_LOOP, UNIT_IS_ALIAS],
 ]);
 
@@ -61,7 +61,7 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
     const fault = own ?? (details?.fault?.reason === NOT_GROWN ? undefined : details?.fault);
     if (fault !== undefined) return not(fault.reason, `on ${node}, ${fault.message}`);
     if (notServing !== undefined) return not("ProbeFailed", `runs on ${node}, but ${notServing}`);
-    return { type: "Ready", status: "True", reason: state, message: `runs on ${node}${remark}` };
+    return { type: "Ready", status: "True", reason: state, message: `runs on ${node}${remark}${notReplicated(guest)}` };
   }
   if (state === "Stopped" && facts.startProblem !== undefined)
     return not(facts.startProblem.reason, `is not started on ${node}: ${facts.startProblem.message}`);
@@ -70,6 +70,11 @@ function ready(guest: Guest, facts: GuestFacts): Finding {
     return not(own.reason, `is ${state.toLowerCase()} on ${node}: ${own.message}`);
   const more = state === "Unknown" && facts.message !== undefined ? `: ${facts.message}` : "";
   return not(state, `is ${state.toLowerCase()} on ${node}${more}${remark}`);
+}
+
+function notReplicated({ spec }: Guest): string {
+  const paths = (spec.container?.hostFolders ?? []).map(({ hostPath }) => hostPath);
+  return paths.length === 0 ? "" : `; not replicated: the host's ${paths.join(", ")}`;
 }
 
 const NOT_GROWN = "VolumeNotGrown";

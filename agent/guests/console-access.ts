@@ -1,5 +1,13 @@
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Duplex } from "node:stream";
 import type { GuestKey } from "./names.ts";
+
+/** A command for a guest. */
+export interface Execution {
+  readonly command: readonly string[];
+  /** With it, the command gets a terminal of this type and size. */
+  readonly terminal?: { readonly name: string; readonly rows: number; readonly columns: number };
+}
 
 /** The consoles of one driver's guests on this host. */
 export interface ConsoleAccess {
@@ -7,4 +15,6 @@ export interface ConsoleAccess {
   connect(guest: GuestKey, kind: "Serial" | "VNC"): Promise<Duplex>;
   /** What the serial console printed on this host, as far as it is kept. Empty if the guest never ran here. */
   log(guest: GuestKey): Promise<Buffer>;
+  /** Starts a command as the guest's root. The caller listens for `error`, and ends the process. Errors: `NotStarted`. */
+  exec?(guest: GuestKey, execution: Execution): Promise<ChildProcessWithoutNullStreams>;
 }

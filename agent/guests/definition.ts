@@ -39,7 +39,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
     if (process !== undefined)
       return { ...process, ...common, ...(uid === undefined ? {} : { uid }), spec: shape.spec(guest) };
   }
-  const what = machine === undefined ? "containers" : `the ${machine.driver} driver`;
+  const what = machine === undefined ? "its kind" : `the ${machine.driver} driver`;
   throw new QuorateError(
     "NotSupported",
     `Guest "${name}": ${what} cannot be run by this version; use machine with driver QEMU, or service`,

@@ -83,8 +83,8 @@ describe("all guests of a host", () => {
     const guests = new Guests({ host, storage: () => undefined });
     const [told] = await guests.states([{ namespace: "lab", name: "web", driver: "Other", unit: "web.service" }]);
     assert.equal(told?.state, "Unknown");
-    assert.equal(guestProcess(guest("box", { container: {} }), "lab"), undefined);
-    assert.throws(() => guestDefinition(guest("box", { container: {} }), "lab"), { reason: "NotSupported" });
+    assert.equal(guestProcess(guest("box", {}), "lab"), undefined);
+    assert.throws(() => guestDefinition(guest("box", {}), "lab"), { reason: "NotSupported" });
     assert.throws(() => guestDefinition(guest("vm", { machine: { driver: "Libvirt" } }), "lab"), {
       reason: "NotSupported",
       message: /Guest "vm": the Libvirt driver cannot be run/,

@@ -2,6 +2,7 @@ import type { Guest } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { StorageDriver } from "../storage/index.ts";
 import type { ConsoleAccess } from "./console-access.ts";
+import { ContainerDriver } from "./container/index.ts";
 import type {
   GuestDefinition,
   GuestDetails,
@@ -22,8 +23,8 @@ import { storageOf } from "./volumes.ts";
 export interface GuestsOptions extends DriversOptions {
   /** The storages this node has. */
   readonly storage: (name: string) => StorageDriver | undefined;
-  /** The path of the raw file of an image. Default: the file of that name in the image folder. @throws StartRefused while it is not ready */
-  readonly image?: (name: string) => Promise<string>;
+  /** The path of the raw disk or tar archive of an image. Default: the file of that name in the image folder. @throws StartRefused while it is not ready */
+  readonly image?: (name: string, kind: "Disk" | "Archive") => Promise<string>;
   /** Replaces the drivers of this version. */
   readonly drivers?: readonly GuestDriver[];
 }
@@ -95,6 +96,11 @@ export class Guests {
     const live = this.#drivers.find((driver) => driver instanceof QemuDriver)?.live;
     if (live === undefined) throw invalid("this host has no driver QEMU");
     return live;
+  }
+
+  /** See `ContainerDriver.offer`. */
+  get containers(): ContainerDriver["offer"] {
+    return this.#drivers.find((driver) => driver instanceof ContainerDriver)?.offer;
   }
 
   /** Undefined for a guest that has no console. */
@@ -172,10 +178,11 @@ export class Guests {
   async provision(guest: GuestDefinition, fresh: ReadonlySet<string>): Promise<void> {
     const { storage, image: resolve = imageFile } = this.#options;
     const refs = guest.volumes.filter(({ volume }) => fresh.has(volume));
+    const kind = guest.driver === "LXC" ? "Archive" : "Disk";
     const images: (string | undefined)[] = [];
     for (const { volume, image } of refs) {
       const content = image === undefined ? await this.#driver(guest).content?.(guest, volume) : { image };
-      images.push(content && ("file" in content ? content.file : await resolve(content.image)));
+      images.push(content && ("file" in content ? content.file : await resolve(content.image, kind)));
     }
     for (const [i, ref] of refs.entries()) {
       const image = images[i];

@@ -134,7 +134,7 @@ async function whyNotServing(
   details: GuestDetails,
 ): Promise<string | undefined> {
   if (probe.type === "GuestAgent") return details.agentAnswers === true ? undefined : "its guest agent does not answer";
-  const { port = 0, address: host = guest.spec.machine === undefined ? "127.0.0.1" : details.addresses[0] } = probe;
+  const { port = 0, address: host = guest.spec.service !== undefined ? "127.0.0.1" : details.addresses[0] } = probe;
   if (host === undefined) return "it has no known address; enable machine.agent, or set readinessProbe.address";
   const socket = connect({ host, port, timeout: CONNECT_WITHIN_MS });
   const connected = await new Promise<boolean>((resolve) => {

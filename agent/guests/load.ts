@@ -27,11 +27,14 @@ export async function unitLoads(host: Host, units: readonly string[]): Promise<M
     const pids = await processes(host, value("ControlGroup"), mainPid);
     const used = (await Promise.all(pids.map((pid) => processLoad(host, pid)))).filter((load) => load !== undefined);
     if (used.length === 0) continue;
+    const below = value("Id").endsWith(".container.service")
+      ? await groupMemory(host, value("ControlGroup"))
+      : undefined;
     // Systemd's count includes processes that have ended. Without accounting it says "not set", or the highest number.
     const counted = /^[0-9]{1,18}$/.test(value("CPUUsageNSec")) ? Number(value("CPUUsageNSec")) / 1e6 : undefined;
     loads.set(value("Id"), {
       cpuMilliseconds: counted ?? used.reduce((sum, load) => sum + load.cpuMilliseconds, 0),
-      memoryBytes: used.reduce((sum, load) => sum + load.memoryBytes, 0),
+      memoryBytes: below ?? used.reduce((sum, load) => sum + load.memoryBytes, 0),
     });
   }
   return loads;
@@ -50,6 +53,17 @@ async function processes(host: Host, group: string, mainPid: number): Promise<nu
     if (pids.includes(mainPid)) return pids.filter((pid) => pid > 0);
   }
   return [mainPid];
+}
+
+/** A container's processes are in groups below its unit's. The kernel adds them up. */
+async function groupMemory(host: Host, group: string): Promise<number | undefined> {
+  for (const hierarchy of ["/sys/fs/cgroup", "/sys/fs/cgroup/memory"]) {
+    const stat = String(await host.readFile(`${hierarchy}${group}/memory.stat`).catch(() => ""));
+    const of = (name: string) => Number(new RegExp(`^${name} ([0-9]+)$`, "m").exec(stat)?.[1]);
+    const bytes = of("anon") + of("shmem") || of("total_rss") + of("total_shmem");
+    if (bytes > 0) return bytes;
+  }
+  return undefined;
 }
 
 async function processLoad(host: Host, pid: number): Promise<UnitLoad | undefined> {

@@ -17,6 +17,7 @@ const PROPERTIES = [
   "NRestarts",
   "UnitFileState",
 ];
+const CONTAINER = /^([^.]+\.[^.]+)\.container\.service$/;
 const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
 
 /** What systemd says of a unit. */
@@ -122,10 +123,18 @@ export class HostUnits {
   /** Units of guests, of this or of all namespaces, that have not certainly ended. */
   async guests(namespace?: string): Promise<GuestKey[]> {
     const pattern = namespace === undefined ? "quorate-guest-*.service" : `quorate-guest-${namespace}.*.service`;
+    return (await this.#notEnded(pattern)).flatMap((unit) => guestOfUnit(unit) ?? []);
+  }
+
+  /** The same for containers, of all namespaces. */
+  async containers(): Promise<GuestKey[]> {
+    const units = (await this.#notEnded("quorate-guest-*.service")).filter((unit) => CONTAINER.test(unit));
+    return units.flatMap((unit) => guestOfUnit(unit.replace(CONTAINER, "$1.service")) ?? []);
+  }
+
+  async #notEnded(pattern: string): Promise<string[]> {
     const units = (await this.#host.systemd?.list(pattern)) ?? (await this.#list(pattern));
-    return units.flatMap(({ name, active }) =>
-      active === "inactive" || active === "failed" ? [] : (guestOfUnit(name) ?? []),
-    );
+    return units.flatMap(({ name, active }) => (active === "inactive" || active === "failed" ? [] : name));
   }
 
   async #list(pattern: string): Promise<{ name: string; active: string }[]> {

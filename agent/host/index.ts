@@ -36,4 +36,5 @@ export {
   unitState,
 } from "./systemd.ts";
 export { acceptNoFollow, connectNoFollow, readEndNoFollow } from "./untrusted-folder.ts";
+export { UntrustedTree } from "./untrusted-tree.ts";
 export { writeDifferences } from "./write-differences.ts";

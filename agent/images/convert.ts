@@ -41,6 +41,7 @@ export class Converter {
     }
     const format: Format = formatOf(await this.#store.headOf(unpacked));
     const found = compression === undefined ? format : `${format}+${compression}`;
+    if (format === "tar") return { file: unpacked, format: found };
     if (format === "raw" || format === "iso") {
       // Only saves room, and not every file system can do it.
       await run(["fallocate", "--dig-holes", "--", unpacked], [0, 1]);

@@ -2,7 +2,7 @@
 import { QuorateError } from "../../lib/errors.ts";
 
 export type Compression = "xz" | "gzip" | "zstd";
-export type Format = "raw" | "iso" | "qcow2" | "vmdk" | "vhdx";
+export type Format = "raw" | "iso" | "qcow2" | "vmdk" | "vhdx" | "tar";
 
 /** Reaches past the volume descriptor of an ISO and the embedded descriptor of a vmdk. */
 export const HEAD_BYTES = 64 * 1024;
@@ -29,7 +29,6 @@ const UNSUPPORTED: readonly (readonly [number, string, string, string])[] = [
   [0, "BZh", "compressed with bzip2", "unpack it"],
   [0, "PK\x03\x04", "a zip archive", "take the disk out of it"],
   [0, "7z\xbc\xaf\x27\x1c", "a 7z archive", "take the disk out of it"],
-  [257, "ustar", "a tar archive or an OVA", "take the disk out of it"],
 ];
 
 export function compressionOf(head: Buffer): Compression | undefined {
@@ -43,6 +42,8 @@ export function formatOf(head: Buffer): Format {
   if (has(head, 0, "QFI\xfb")) return checkedQcow2(head);
   if (has(head, 0, "KDMV")) return checkedVmdk(head);
   if (has(head, 0, "vhdxfile")) return "vhdx";
+  // Before an ISO, whose mark may be anywhere in an archive.
+  if (has(head, 257, "ustar")) return checkedTar(head);
   if (has(head, ISO_MARK_AT, "CD001") || has(head, ISO_MARK_AT, "BEA01")) return "iso";
   for (const [at, mark, what, remedy] of UNSUPPORTED)
     if (has(head, at, mark)) throw refused(`it is ${what}; ${remedy}`);
@@ -53,6 +54,13 @@ export function formatOf(head: Buffer): Format {
 
 export function refused(message: string, options?: ErrorOptions): QuorateError {
   return new QuorateError("ImageRefused", message, options);
+}
+
+/** An OVA begins with its descriptor. */
+function checkedTar(head: Buffer): Format {
+  if (/^[^\0]*\.ovf\0/i.test(head.toString("latin1", 0, 100)))
+    throw refused("it is an OVA; use kubectl quorate import ova");
+  return "tar";
 }
 
 /** Even "qemu-img info" opens an external data file, so the header is read here first. */

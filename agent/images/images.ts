@@ -12,7 +12,7 @@ import { findFile, keyPrefixOf } from "./image-folder.ts";
 import { Imports, type Progress } from "./imports.ts";
 import { type Job, Jobs } from "./jobs.ts";
 import { digestOf, keyOf, namedBy, neededOn } from "./needs.ts";
-import { ImageStore, type Stored } from "./store.ts";
+import { ImageStore, isArchive, type Stored } from "./store.ts";
 
 /** An unused image stays this long, so that deleting and applying objects again costs no download and no upload. */
 const UNUSED_MS = 600_000;
@@ -66,9 +66,19 @@ export class Images {
 
   /**
    * The host's path of the raw file for the GuestImage of this name, or else for the file in the image folder. Begins what is missing for it.
-   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may have the file
+   * @throws StartRefused ImageNotReady; QuorateError ImageMissing, a failed start, so that HA tries a node that may have the file; ImageRefused
    */
-  async resolve(name: string, signal: AbortSignal): Promise<string> {
+  async resolve(name: string, signal: AbortSignal, kind: "Disk" | "Archive" = "Disk"): Promise<string> {
+    const path = await this.#resolve(name, signal);
+    if (isArchive(path) === (kind === "Archive")) return path;
+    const why =
+      kind === "Disk"
+        ? "is a tar archive, which is for containers; take the disk out of it"
+        : "is a disk, which is for machines; use a root file system as a tar archive";
+    throw new QuorateError("ImageRefused", `image "${name}" ${why}`);
+  }
+
+  async #resolve(name: string, signal: AbortSignal): Promise<string> {
     const image = await this.#read(name, signal);
     if (image === undefined) return this.#resolveFile(name, signal);
     this.#askedAt.set(name, this.#options.clock.elapsedMs());

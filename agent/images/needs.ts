@@ -26,8 +26,8 @@ export function keyOf(image: GuestImage): string {
   throw new TypeError(`GuestImage "${image.metadata.name}" has a digest that its schema does not allow`);
 }
 
-function diskImagesOf({ spec: { machine, volumes = [] } }: Guest): string[] {
-  return [machine, ...volumes].flatMap((each) => each?.image ?? []);
+function diskImagesOf({ spec: { machine, container, volumes = [] } }: Guest): string[] {
+  return [machine, container, ...volumes].flatMap((each) => each?.image ?? []);
 }
 
 function cdsOf({ spec }: Guest): string[] {

@@ -116,6 +116,11 @@ export class ImageStore {
   }
 }
 
+/** Whether a stored image is a tar archive, and no disk. */
+export function isArchive(path: string): boolean {
+  return path.startsWith(`${STORE}/`) && /\.tar(\+[a-z]+)?\.[0-9]+\.raw$/.test(path);
+}
+
 export function inUnits(bytes: number): string {
   return bytes < GIB ? `${Math.ceil(bytes / 1024 ** 2)} MiB` : `${Math.ceil((bytes / GIB) * 10) / 10} GiB`;
 }

@@ -29,8 +29,8 @@ export class GuestMedia {
   }
 
   /** @throws StartRefused while it is not ready */
-  image(name: string): Promise<string> {
-    return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS));
+  image(name: string, kind?: "Disk" | "Archive"): Promise<string> {
+    return this.#parts.images.resolve(name, AbortSignal.timeout(RESOLVE_WITHIN_MS), kind);
   }
 
   /** What the guest needs at each start. @throws StartRefused while something is not ready */

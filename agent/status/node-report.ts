@@ -28,6 +28,7 @@ export interface NodeReportOptions
   readonly confinement: () => NodeFacts["confinement"];
   readonly storages?: () => NodeFacts["storages"];
   readonly machines?: () => NodeFacts["machines"];
+  readonly containers?: () => NodeFacts["containers"];
   readonly found: FoundHere;
   readonly fencing: () => NodeFacts["fencing"];
   readonly qdevice: () => NodeFacts["qdevice"];
@@ -163,6 +164,7 @@ export class NodeReport {
       usage: usage(),
       confinement: confinement(),
       machines: this.#options.machines?.(),
+      containers: this.#options.containers?.(),
       fencing: fencing() ?? {},
       qdevice: qdevice(),
       prechecks: prechecks(),

@@ -50,6 +50,8 @@ export interface NodeFacts extends LinkFacts {
   readonly usage: ClusterNodeStatus["usage"];
   /** Undefined until the agent has looked. */
   readonly machines?: ClusterNodeStatus["machines"];
+  /** Null: the host has no LXC. Undefined: not known yet. */
+  readonly containers?: ClusterNodeStatus["containers"] | null;
   /** Whether machines are confined. Undefined before the first start. */
   readonly confinement?: { readonly problem?: string } | undefined;
   /** When the agent's client certificate ends. Undefined if it uses none. */
@@ -98,6 +100,7 @@ export function nodeStatus(
   const { corosync, addresses, capacity, usage, found, sought, lrm, fencing, prechecks } = facts;
   const up = linksUp(facts);
   const machines = facts.machines ?? before?.machines;
+  const containers = facts.containers === undefined ? before?.containers : facts.containers;
   const findings = [
     linksHealthy(facts),
     watchdogArmed(facts.watchdog),
@@ -112,6 +115,7 @@ export function nodeStatus(
     addresses: [...addresses],
     capacity,
     ...(machines === undefined ? {} : { machines }),
+    ...(containers && { containers }),
     ...(usage === undefined ? {} : { usage }),
     ...(found === undefined ? {} : { found }),
     ...(sought === undefined ? {} : { sought }),

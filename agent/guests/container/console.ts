@@ -1,0 +1,80 @@
+import type { ChildProcessWithoutNullStreams } from "node:child_process";
+import { Duplex } from "node:stream";
+import { QuorateError } from "../../../lib/errors.ts";
+import { type Host, readEndNoFollow } from "../../host/index.ts";
+import type { ConsoleAccess, Execution } from "../console-access.ts";
+import type { GuestKey } from "../driver.ts";
+import { initPid, named, programPaths } from "./lxc.ts";
+import { folderOf } from "./shape.ts";
+
+const LOG_BYTES = 1024 * 1024;
+const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/** lxc-console reads this as the key code 0, with which it has no escape key: all bytes reach the container. */
+const NO_ESCAPE = "`";
+
+/** The consoles of containers, their logs, and commands in them. */
+export function containerConsole(host: Host): ConsoleAccess {
+  const requireRunning = async (guest: GuestKey) => {
+    if ((await initPid(host, guest)) === undefined)
+      throw new QuorateError("NotStarted", `guest "${guest.name}" does not run; start it first`);
+  };
+  return {
+    async connect(guest, kind) {
+      if (kind === "VNC")
+        throw new QuorateError(
+          "NotSupported",
+          `guest "${guest.name}" is a container, which has no screen; use its console`,
+        );
+      await requireRunning(guest);
+      const args = [...named(guest), "--tty=0", `--escape=${NO_ESCAPE}`];
+      return streamOf(host.spawn("lxc-console", args, { stdio: "pipe" }) as ChildProcessWithoutNullStreams);
+    },
+
+    async log(guest) {
+      const folder = host.path(folderOf(guest));
+      const older = await readEndNoFollow(folder, "console.log.1", LOG_BYTES);
+      const newer = await readEndNoFollow(folder, "console.log", LOG_BYTES);
+      return Buffer.concat([older, newer].filter((part) => part !== undefined));
+    },
+
+    async exec(guest, { command, terminal }) {
+      await requireRunning(guest);
+      const [attach = "lxc-attach"] = await programPaths(host, "lxc-attach");
+      const variables = [`PATH=${PATH}`, "HOME=/root", "USER=root", ...(terminal ? [`TERM=${terminal.name}`] : [])];
+      const words = [
+        // Without a path, LXC does not find newuidmap, which would refuse ids that /etc/subuid does not list.
+        ...["env", "PATH=/nonexistent", attach, ...named(guest), "--clear-env"],
+        ...variables.map((variable) => `--set-var=${variable}`),
+        ...["--", ...command],
+      ];
+      const [program = "", ...args] = terminal === undefined ? words : inTerminal(words, terminal);
+      return host.spawn(program, args, { stdio: "pipe" }) as ChildProcessWithoutNullStreams;
+    },
+  };
+}
+
+/** `script` makes the terminal, and takes a shell's line. That line only names variables, which hold the words. */
+function inTerminal(words: readonly string[], { rows, columns }: NonNullable<Execution["terminal"]>): string[] {
+  const line = `stty rows "$ROWS" cols "$COLS"; exec ${words.map((_, i) => `"$W${i}"`).join(" ")}`;
+  return [
+    ...["env", "SHELL=/bin/sh", `ROWS=${rows}`, `COLS=${columns}`, ...words.map((word, i) => `W${i}=${word}`)],
+    ...["script", "--quiet", "--flush", "--return", "--command", line, "/dev/null"],
+  ];
+}
+
+/** It closes when the process ends, and ends the process when it is destroyed. */
+function streamOf(child: ChildProcessWithoutNullStreams): Duplex {
+  const stream = new Duplex({
+    read: () => child.stdout.resume(),
+    write: (data, _encoding, done) => child.stdin.write(data, () => done()),
+    destroy: (error, done) => {
+      child.kill("SIGKILL");
+      done(error);
+    },
+  });
+  child.stdin.on("error", () => {});
+  child.stderr.resume();
+  child.stdout.on("data", (data) => stream.push(data) || child.stdout.pause());
+  child.on("error", () => stream.destroy()).on("close", () => stream.destroy());
+  return stream;
+}

@@ -1,0 +1,201 @@
+import type { ClusterContainers, Guest, NodeContainers } from "../../../crds/index.ts";
+import { type Clock, systemClock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import { type Host, readEndNoFollow } from "../../host/index.ts";
+import { Turns } from "../../turns.ts";
+import type { ConsoleAccess } from "../console-access.ts";
+import type {
+  GuestDetails,
+  GuestDriver,
+  GuestProcess,
+  GuestStatus,
+  ReconcileOptions,
+  StartOptions,
+  StopOptions,
+  Suspects,
+  VolumeContent,
+} from "../driver.ts";
+import { guestId } from "../names.ts";
+import { pollUntil } from "../qemu/index.ts";
+import { HostUnits, type UnitStatus } from "../units.ts";
+import { containerConsole } from "./console.ts";
+import { Freezer } from "./freezer.ts";
+import { LXC_LOG, launchContainer, permitOf } from "./launch.ts";
+import { lxc, lxcState, lxcVersion } from "./lxc.ts";
+import { Reconciler } from "./reconcile.ts";
+import { type Container, type ContainerSpec, containerProcess, folderOf, mountPathOf } from "./shape.ts";
+
+const START_WITHIN_MS = 30_000;
+const KILL_WITHIN_MS = 10_000;
+const ASK_AGAIN_MS = 5_000;
+const VERSION_AGAIN_MS = 10 * 60_000;
+const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
+/** Where systemd's own hierarchy may be: alone, or beside those of version 1. */
+const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
+
+export interface ContainerOptions {
+  readonly host: Host;
+  readonly clock?: Clock;
+  /** `Cluster.spec.containers` [nothing is allowed]. */
+  readonly allowedToContainers?: () => ClusterContainers | undefined;
+}
+
+/** System containers. Each is an lxc-start in a transient systemd unit of the host: they outlive the agent. */
+export class ContainerDriver implements GuestDriver<ContainerSpec> {
+  readonly name = "LXC";
+  readonly quiesce: Freezer;
+  readonly console: ConsoleAccess;
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #allowed: ContainerOptions["allowedToContainers"];
+  readonly #units: HostUnits;
+  readonly #reconciler: Reconciler;
+  /** Taken while a container is started. */
+  readonly #starts = new Turns();
+  #installed: { readonly at: number; readonly version: string | undefined } | undefined;
+
+  constructor({ host, clock = systemClock, allowedToContainers }: ContainerOptions) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#allowed = allowedToContainers;
+    this.#units = new HostUnits(host);
+    this.#reconciler = new Reconciler(host, clock);
+    this.quiesce = new Freezer(host, clock, (guest) => this.#isGone(guest));
+    this.console = containerConsole(host);
+  }
+
+  /** For `ClusterNode.status.containers`, as of the last `upkeep`. Null: the host has no LXC. */
+  get offer(): NodeContainers | null | undefined {
+    const { version: lxcVersion } = this.#installed ?? {};
+    return this.#installed && (lxcVersion === undefined ? null : { lxcVersion });
+  }
+
+  async running(): Promise<GuestProcess[]> {
+    return (await this.#units.containers()).map(containerProcess);
+  }
+
+  /** A running container is checked even if its Guest has another kind. */
+  async suspects(guests: readonly Guest[], namespace: string): Promise<Suspects> {
+    const running = (await this.running()).filter((guest) => guest.namespace === namespace);
+    const known = new Set(guests.map(({ metadata }) => metadata.name));
+    return {
+      ask: running.filter(({ name }) => known.has(name)),
+      nameless: running.map(({ name }) => name).filter((name) => !known.has(name)),
+    };
+  }
+
+  async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    try {
+      const told = await this.#units.statuses(guests.map(({ unit }) => unit));
+      return await Promise.all(guests.map((guest) => this.#state(guest, told.get(guest.unit))));
+    } catch (error) {
+      return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
+    }
+  }
+
+  async content(guest: Container, volume: string): Promise<VolumeContent | undefined> {
+    const { image } = guest.spec;
+    return image !== undefined && mountPathOf(guest, volume) === "/" ? { image } : undefined;
+  }
+
+  async start(guest: Container, options: StartOptions): Promise<void> {
+    await this.#starts.run(guestId(guest), async () => {
+      const { active } = await this.#units.status(guest.unit);
+      if (active === "active") return;
+      if (!(await this.#isGone(guest)))
+        throw new QuorateError("Locked", `guest "${guest.name}" has not ended yet on this host`);
+      this.#reconciler.forget(guest);
+      await launchContainer(this.#host, guest, options, this.#allowed?.());
+      await this.#untilRunning(guest, options.signal);
+    });
+  }
+
+  /** It waits for no turn: nothing may keep a guest from being stopped. */
+  async stop(guest: GuestProcess, { timeoutSeconds, signal }: StopOptions): Promise<void> {
+    const gone = () => this.#isGone(guest);
+    const deadline = this.#clock.elapsedMs() + timeoutSeconds * 1000;
+    // Repeated, because an init that is starting misses the first signal.
+    while (this.#clock.elapsedMs() < deadline && !(await gone())) {
+      await lxc(this.#host, "stop", guest, "--nowait").catch(() => {});
+      await pollUntil(this.#clock, gone, Math.min(ASK_AGAIN_MS, deadline - this.#clock.elapsedMs()), signal);
+    }
+    if (await gone()) return;
+    // LXC also thaws it, and cleans up behind it. But an LXC that does not answer must not delay the end.
+    lxc(this.#host, "stop", guest, "--kill").catch(() => {});
+    if (await pollUntil(this.#clock, gone, 1_000, signal)) return;
+    await this.#units.kill(guest.unit, "SIGKILL");
+    if (await pollUntil(this.#clock, gone, KILL_WITHIN_MS, signal)) return;
+    throw new QuorateError("StopFailed", `guest "${guest.name}" does not end; a process of it may wait for a disk`);
+  }
+
+  async reconcile(guest: Container, options: ReconcileOptions): Promise<GuestDetails> {
+    return this.#reconciler.reconcile(guest, options);
+  }
+
+  /** Looks for LXC, and removes the permits that an agent left which died during a start. */
+  async upkeep(): Promise<void> {
+    const at = this.#clock.elapsedMs();
+    if (this.#installed?.version === undefined || at - this.#installed.at >= VERSION_AGAIN_MS)
+      this.#installed = { at, version: await lxcVersion(this.#host) };
+    for (const guest of await this.running())
+      if (!this.#starts.isTaken(guestId(guest))) await this.#host.removeFile(permitOf(guest));
+  }
+
+  async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
+    if (told === undefined)
+      return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
+    const { active, mainPid: pid, startedAt, result } = told;
+    if (active === "failed" || active === "inactive") {
+      if (await this.#hasProcesses(guest)) return { state: "Stopping" };
+      return { state: "Stopped", ...(active === "failed" && { message: `LXC ended: ${result}` }) };
+    }
+    if (active !== "active") return { state: UNIT_STATES[active] };
+    if (this.#starts.isTaken(guestId(guest))) return { state: "Starting" };
+    return { state: "Running", pid, ...(startedAt === undefined ? {} : { startedAt }) };
+  }
+
+  async #isGone(guest: GuestProcess): Promise<boolean> {
+    return (await this.#state(guest, await this.#units.status(guest.unit))).state === "Stopped";
+  }
+
+  /** Systemd gives up on processes that wait in the kernel, and calls their unit failed. */
+  async #hasProcesses({ unit }: GuestProcess): Promise<boolean> {
+    for (const hierarchy of HIERARCHIES) {
+      const file = `${hierarchy}/quorate.slice/quorate-guests.slice/${unit}/cgroup.events`;
+      if (/^populated 1$/m.test(String(await this.#host.readFile(file).catch(() => "")))) return true;
+    }
+    return false;
+  }
+
+  async #untilRunning(guest: Container, signal: AbortSignal | undefined): Promise<void> {
+    const runs = async () => {
+      if ((await lxcState(this.#host, guest).catch(() => "")) === "RUNNING") return true;
+      const { active, result } = await this.#units.status(guest.unit);
+      if (active !== "failed" && active !== "inactive") return false;
+      throw new QuorateError(
+        "StartFailed",
+        `guest "${guest.name}": LXC ended at once (${result})${await this.#said(guest)}`,
+      );
+    };
+    if (await pollUntil(this.#clock, runs, START_WITHIN_MS, signal)) return;
+    await this.stop(guest, { timeoutSeconds: 0 });
+    throw new QuorateError(
+      "StartFailed",
+      `guest "${guest.name}" did not run ${START_WITHIN_MS / 1000} s after its start${await this.#said(guest)}`,
+    );
+  }
+
+  /** LXC's first errors, without its source positions. The later ones only follow from them. */
+  async #said(guest: Container): Promise<string> {
+    const log = await readEndNoFollow(this.#host.path(folderOf(guest)), LXC_LOG, 16_384).catch(() => undefined);
+    const lines = String(log ?? "").split("\n");
+    const errors = lines.map((line) => line.replace(/^.*?\.c: ?\w+: ?\d+ (- )?/, "")).filter(Boolean);
+    const first = [...new Set(errors)].slice(0, 2);
+    return first.length === 0
+      ? ""
+      : `: ${first
+          .join(" | ")
+          .replaceAll(/[^ -~]/g, "?")
+          .slice(0, 600)}`;
+  }
+}

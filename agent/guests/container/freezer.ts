@@ -1,0 +1,103 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify, QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { Turns } from "../../turns.ts";
+import type { GuestKey, GuestProcess, Held, LetGo, Quiescer } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { lxc, lxcState } from "./lxc.ts";
+import { type ContainerSpec, folderOf } from "./shape.ts";
+
+const LIMIT_MS = 1_000;
+
+/** Holds containers still for snapshots, by the freezer of control groups: one hold of a container at a time, and each for a limited time. */
+export class Freezer implements Quiescer<ContainerSpec> {
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #hasEnded: (guest: GuestProcess) => Promise<boolean>;
+  readonly #turns = new Turns();
+  /** The limit of a container's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow pool gets copies too. */
+  readonly #limits = new Map<string, number>();
+
+  constructor(host: Host, clock: Clock, hasEnded: (guest: GuestProcess) => Promise<boolean>) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#hasEnded = hasEnded;
+  }
+
+  async hold(guest: GuestProcess, level: "Freeze" | "Pause"): Promise<LetGo> {
+    const endTurn = await this.#turns.take(guestId(guest));
+    try {
+      if (!(await this.#hasEnded(guest))) {
+        // Written before the freeze: a frozen container without a mark would never be thawed.
+        await this.#host.writeFileAtomic(markOf(guest), "", { mode: 0o600, untilReset: true });
+        await lxc(this.#host, "freeze", guest);
+        return this.#frozen(guest, level, endTurn);
+      }
+    } catch (error) {
+      await this.#thaw(guest).catch(() => {});
+      endTurn();
+      if (level === "Pause") throw error;
+      return async (): Promise<Held> => ({
+        consistency: "Crash",
+        note: `the guest was not held: ${classify(error).message}`,
+      });
+    }
+    endTurn();
+    return async (): Promise<Held> => {
+      if (await this.#hasEnded(guest).catch(() => false)) return { consistency: "Stopped" };
+      if (level === "Freeze") return { consistency: "Crash" };
+      throw new QuorateError("Locked", `guest "${guest.name}" began to run between its snapshots; they are made again`);
+    };
+  }
+
+  async resumeForgotten(key: GuestKey): Promise<boolean> {
+    if (this.#turns.isTaken(guestId(key))) return false;
+    return this.#turns.run(guestId(key), async () => {
+      if (!(await this.#host.folders.isThere(markOf(key)))) return false;
+      await this.#thaw(key);
+      return true;
+    });
+  }
+
+  #frozen(guest: GuestProcess, level: "Freeze" | "Pause", endTurn: () => void): LetGo {
+    const sinceMs = this.#clock.elapsedMs();
+    const heldMs = () => Math.round(this.#clock.elapsedMs() - sinceMs);
+    const limitMs = (level === "Pause" && this.#limits.get(guestId(guest))) || LIMIT_MS;
+    const done = new AbortController();
+    const ended = this.#clock
+      .sleep(limitMs, done.signal)
+      .catch(() => {})
+      .then(async () => {
+        const isEarly = !done.signal.aborted;
+        await this.#thaw(guest).finally(endTurn);
+        return { isEarly, afterMs: heldMs() };
+      });
+    // A failure is told when the caller lets go.
+    ended.catch(() => {});
+    return async (): Promise<Held> => {
+      done.abort();
+      const nextMs = Math.round(Math.max(LIMIT_MS, 0.9 * limitMs, Math.min(2 * heldMs(), 4 * limitMs)));
+      if (level === "Pause") this.#limits.set(guestId(guest), nextMs);
+      const { isEarly, afterMs } = await ended;
+      const note = `the guest was frozen for ${afterMs} ms`;
+      if (!isEarly) return { consistency: "Frozen", note };
+      if (level === "Freeze") return { consistency: "Crash", note: `${note}; it went on before the snapshot was done` };
+      throw new QuorateError(
+        "SnapshotsTooSlow",
+        `guest "${guest.name}" went on after ${afterMs} ms, before its snapshots were done. The next try may freeze it for ${nextMs} ms`,
+      );
+    };
+  }
+
+  async #thaw(key: GuestKey): Promise<void> {
+    await lxc(this.#host, "unfreeze", key).catch(async (error: unknown) => {
+      if ((await lxcState(this.#host, key).catch(() => "")) === "STOPPED") return;
+      throw new QuorateError("NotResumed", `guest "${key.name}" may still be frozen: ${classify(error).message}`);
+    });
+    await this.#host.removeFile(markOf(key));
+  }
+}
+
+function markOf(key: GuestKey): string {
+  return `${folderOf(key)}/frozen`;
+}

@@ -1,0 +1,110 @@
+import { type ClusterContainers, whyNotAllowed } from "../../../crds/index.ts";
+import { QuorateError } from "../../../lib/errors.ts";
+import { type Host, UntrustedTree } from "../../host/index.ts";
+import type { GuestKey, StartOptions } from "../driver.ts";
+import { guestId, imageFile, invalid } from "../names.ts";
+import { requireBridge, unplug } from "../qemu/index.ts";
+import { HostUnits } from "../units.ts";
+import { checkContainer } from "./check.ts";
+import { named, programPaths } from "./lxc.ts";
+import { LXC_DEFAULTS, type LxcHost, lxcFiles, type Mount, mountsOf, unitProperties, vethsOf } from "./lxc-config.ts";
+import { writeRootFiles } from "./root-files.ts";
+import { type Container, folderOf, idMapOf, rangesOf, rootIdsOf } from "./shape.ts";
+import { writeStarted } from "./started.ts";
+
+const TIMEOUT_MS = 15_000;
+export const LXC_LOG = "lxc.log";
+
+/** Prepares the host and the root of a container, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
+export async function launchContainer(
+  host: Host,
+  guest: Container,
+  options: StartOptions,
+  allowed: ClusterContainers | undefined,
+): Promise<void> {
+  checkContainer(guest);
+  const forbidden = whyNotAllowed(guest.name, guest.spec, allowed);
+  if (forbidden !== undefined) throw invalid(forbidden);
+  const lxcHost = await requireLxc(host, guest);
+  const mounts = mountsOf(guest, options.disks);
+  for (const mount of mounts) await requireSource(host, guest, mount);
+  for (const veth of vethsOf(guest)) await requireBridge(host, veth);
+  const folder = folderOf(guest);
+  for (const { staged } of mounts) await host.folders.make(staged, 0o755);
+  for (const [name, text] of Object.entries({ ...lxcFiles(guest, mounts, lxcHost), [LXC_LOG]: "" }))
+    await host.writeFileAtomic(`${folder}/${name}`, text, { mode: 0o600, untilReset: true });
+  await unplug(host, vethsOf(guest));
+  await options.launch?.();
+  options.signal?.throwIfAborted();
+  // After the start is on record: these are the first writes of the new run.
+  await writeStarted(host, { guest, problems: await prepareVolumes(host, guest, mounts) });
+  options.signal?.throwIfAborted();
+  // The unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate.
+  const permit = permitOf(guest);
+  await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
+  try {
+    await new HostUnits(host).start({
+      ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: LXC_LOG },
+      properties: [...unitProperties(guest), `ConditionPathExists=${permit}`],
+      command: ["lxc-start", "--foreground", ...named(guest), `--logfile=${folder}/${LXC_LOG}`],
+    });
+  } finally {
+    await host.removeFile(permit);
+  }
+}
+
+export function permitOf(guest: GuestKey): string {
+  return `${folderOf(guest)}/permit`;
+}
+
+async function requireLxc(host: Host, { name, spec: { config } }: Container): Promise<LxcHost> {
+  const seccomp = (await host.readFile(`${LXC_DEFAULTS}/common.seccomp`))?.toString();
+  if (seccomp === undefined)
+    throw new QuorateError("StartFailed", `guest "${name}": this node has no LXC; install lxc`);
+  if (config !== undefined && !(await host.folders.isThere(imageFile(config))))
+    throw new QuorateError(
+      "ImageMissing",
+      `guest "${name}": no ${imageFile(config)} on this node; put it there on every node`,
+    );
+  const hasAppArmor = String(await host.readFile("/sys/module/apparmor/parameters/enabled")).startsWith("Y");
+  const idMapHelpers = [...(await programPaths(host, "newuidmap")), ...(await programPaths(host, "newgidmap"))];
+  return { seccomp, hasAppArmor, idMapHelpers };
+}
+
+async function requireSource(host: Host, { name, spec }: Container, { source, path, isVolume }: Mount): Promise<void> {
+  const ask = async (command: string, ...args: string[]) =>
+    (await host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).stdout.trim();
+  const refuse = (why: string) => new QuorateError("StartFailed", `guest "${name}": ${why}`);
+  if (!isVolume) {
+    // A container that may write to one folder could otherwise lead another of the Cluster's list anywhere.
+    if ((await ask("realpath", "-e", "--", `${source}/`)) === source) return;
+    throw refuse(`${source} is no folder of this node, or has a symbolic link in its path; make it on every node`);
+  }
+  if (path !== "/") return;
+  // A Guest that is made anew for its old disks can have another map.
+  const owner = Number(await ask("stat", "-c", "%u", "--", source));
+  const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
+  if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))
+    throw refuse(
+      `its root belongs to id ${owner} of the host, which is none of its own; make the Guest anew with the container.privileged and container.idMap that its files were written with`,
+    );
+}
+
+/** Makes the mount points, and writes the root's files. @returns see `writeRootFiles` */
+async function prepareVolumes(host: Host, guest: Container, mounts: readonly Mount[]): Promise<string[]> {
+  const treeOf = ({ source }: Mount) => new UntrustedTree(host.path(source), rootIdsOf(guest.spec));
+  for (const { path } of mounts.filter((mount) => mount.path !== "/")) {
+    const parent = mounts.findLast((other) => other.path === "/" || path.startsWith(`${other.path}/`));
+    if (parent?.isVolume !== true) continue;
+    await treeOf(parent)
+      .makeFolder(parent.path === "/" ? path : path.slice(parent.path.length))
+      .catch(({ message }: Error) => {
+        throw new QuorateError(
+          "StartFailed",
+          `guest "${guest.name}" cannot mount anything at ${path} (${message}); choose another mountPath`,
+        );
+      });
+  }
+  const root = mounts.find(({ path }) => path === "/");
+  return root === undefined ? [] : writeRootFiles(treeOf(root), guest);
+}

@@ -1,0 +1,89 @@
+import type { Clock } from "../../../lib/clock.ts";
+import { classify } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { GuestDetails, GuestFault, GuestKey, ReconcileOptions } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { replug, usable } from "../qemu/index.ts";
+import { initPid } from "./lxc.ts";
+import { vethsOf } from "./lxc-config.ts";
+import type { Container } from "./shape.ts";
+import { pendingChanges, readStarted, type Started, writeStarted } from "./started.ts";
+
+/** A container that has an address is asked again after this long. */
+const AGAIN_MS = 10_000;
+
+interface Interface {
+  readonly address?: string;
+  readonly addr_info?: readonly { readonly local?: string }[];
+}
+
+/** Keeps running containers in line with their definitions. See `GuestDriver.reconcile`. */
+export class Reconciler {
+  readonly #host: Host;
+  readonly #clock: Clock;
+  readonly #seen = new Map<string, { readonly at: number; readonly addresses: string[] }>();
+
+  constructor(host: Host, clock: Clock) {
+    this.#host = host;
+    this.#clock = clock;
+  }
+
+  forget(key: GuestKey): void {
+    this.#seen.delete(guestId(key));
+  }
+
+  async reconcile(guest: Container, { grow }: ReconcileOptions): Promise<GuestDetails> {
+    const started = await readStarted(this.#host, guest);
+    if (started === undefined) return { pendingChanges: [], addresses: [] };
+    const network = await replug(this.#host, vethsOf(started.guest));
+    const sizes = await this.#grow(started, guest, grow);
+    const fault = network ?? sizes ?? notWritten(started);
+    return {
+      pendingChanges: pendingChanges(started.guest, guest),
+      addresses: await this.#addresses(started.guest),
+      ...(fault && { fault }),
+    };
+  }
+
+  async #grow(started: Started, guest: Container, grow: ReconcileOptions["grow"]): Promise<GuestFault | undefined> {
+    const volumes = [...started.guest.volumes];
+    for (const wanted of guest.volumes) {
+      const at = volumes.findIndex(({ volume, sizeBytes }) => volume === wanted.volume && sizeBytes < wanted.sizeBytes);
+      if (at < 0) continue;
+      try {
+        await grow(wanted);
+      } catch (error) {
+        const message = `volume "${wanted.volume}" does not grow: ${classify(error).message}`;
+        return { reason: "VolumeNotGrown", message };
+      }
+      volumes[at] = wanted;
+      await writeStarted(this.#host, { ...started, guest: { ...started.guest, volumes } });
+    }
+    return undefined;
+  }
+
+  /** Those of its own interfaces, and of bridges on them. The host's `ip` reads them: nothing of the container is run. */
+  async #addresses(guest: Container): Promise<string[]> {
+    const veths = vethsOf(guest);
+    const last = this.#seen.get(guestId(guest));
+    const at = this.#clock.elapsedMs();
+    if (veths.length === 0) return [];
+    if (last !== undefined && last.addresses.length > 0 && at - last.at < AGAIN_MS) return last.addresses;
+    const pid = await initPid(this.#host, guest);
+    if (pid === undefined) return [];
+    const command = ["--net", `--target=${pid}`, "--", "ip", "-json", "address"];
+    const interfaces = await this.#host
+      .run("nsenter", command, { timeoutMs: 5_000 })
+      .then(({ stdout }) => JSON.parse(stdout) as Interface[])
+      .catch(() => []);
+    const own = veths.flatMap(({ macAddress }) => interfaces.filter(({ address }) => address === macAddress));
+    const addresses = usable(own.flatMap(({ addr_info = [] }) => addr_info.flatMap(({ local }) => local ?? [])));
+    this.#seen.set(guestId(guest), { at, addresses });
+    return addresses;
+  }
+}
+
+function notWritten({ problems }: Started): GuestFault | undefined {
+  if (problems.length === 0) return undefined;
+  return { reason: "NotConfigured", message: `${problems.join("; ")}; mend that in the container, and restart it` };
+}

@@ -1,0 +1,121 @@
+/** What is written into a container's root before each start: host name, DNS, keys and networks. */
+import type { GuestContainerNetwork } from "../../../crds/index.ts";
+import type { UntrustedTree } from "../../host/index.ts";
+import { type Container, hostnameOf } from "./shape.ts";
+
+const [BEGIN, END] = ["# BEGIN Quorate: rewritten at each start", "# END Quorate"];
+const NETWORKD_ENABLED = "/etc/systemd/system/multi-user.target.wants/systemd-networkd.service";
+const INTERFACES = "/etc/network/interfaces";
+
+interface RootFile {
+  readonly path: string;
+  readonly mode?: number;
+  /** A text replaces whatever is there, also a link. A function edits the file. */
+  readonly content: string | ((present: string) => string);
+}
+
+/**
+ * Writes only what differs, so a full volume does not keep its container from starting.
+ * @returns what could not be written. That stops no start either: a link that its owner made must not prevent a failover.
+ */
+export async function writeRootFiles(root: UntrustedTree, guest: Container): Promise<string[]> {
+  const problems: string[] = [];
+  for (const { path, mode = 0o644, content } of [...identityFiles(guest), ...(await networkFiles(root, guest))])
+    try {
+      const isWhole = typeof content === "string";
+      const present = isWhole ? await root.read(path).catch(() => undefined) : ((await root.read(path)) ?? "");
+      const wanted = isWhole ? content : content(present ?? "");
+      if (wanted !== present) await root.write(path, wanted, mode);
+    } catch (error) {
+      // Without keys there is at most something to remove.
+      if (path.endsWith("authorized_keys") && !guest.spec.sshKeys?.length) continue;
+      problems.push(`${path} was not written (${(error as NodeJS.ErrnoException).code ?? (error as Error).message})`);
+    }
+  return problems;
+}
+
+function identityFiles(guest: Container): RootFile[] {
+  const { nameservers = [], searchDomains = [], sshKeys = [] } = guest.spec;
+  const full = hostnameOf(guest);
+  const short = full.split(".")[0] ?? full;
+  const keys = sshKeys.map((key) => Buffer.from(key.trim()).toString("latin1"));
+  const resolver = [
+    ...(searchDomains.length > 0 ? [`search ${searchDomains.join(" ")}`] : []),
+    ...nameservers.map((address) => `nameserver ${address}`),
+  ];
+  const names = `127.0.1.1 ${[...new Set([full, short])].join(" ")}`;
+  return [
+    { path: "/etc/hostname", content: `${short}\n` },
+    { path: "/etc/hosts", content: (present) => withBlock(present || "127.0.0.1 localhost\n::1 localhost\n", [names]) },
+    { path: "/root/.ssh/authorized_keys", mode: 0o600, content: (present) => withBlock(present, keys) },
+    ...(nameservers.length > 0 ? [{ path: "/etc/resolv.conf", content: textOf(resolver) }] : []),
+  ];
+}
+
+/** For systemd-networkd or ifupdown. NetworkManager needs none: it keeps the addresses that it finds, and otherwise asks DHCP. */
+async function networkFiles(root: UntrustedTree, guest: Container): Promise<RootFile[]> {
+  const { networks = [] } = guest.spec;
+  const managed = networks.filter((each) => each.dhcp !== false || each.address || each.ipv6Address);
+  if (managed.length === 0) return [];
+  if (await root.has(NETWORKD_ENABLED))
+    return managed.map((network) => ({
+      // The first file in the order of names counts.
+      path: `/etc/systemd/network/00-quorate-${network.name}.network`,
+      content: networkdFile(guest, network),
+    }));
+  if (!(await root.has("/etc/network"))) return [];
+  return [{ path: INTERFACES, content: (present) => interfacesFile(present, managed) }];
+}
+
+function asksDhcp({ address, dhcp = true }: GuestContainerNetwork): boolean {
+  return address === undefined && dhcp;
+}
+
+function networkdFile({ spec }: Container, network: GuestContainerNetwork): string {
+  const all = (key: string, values: readonly (string | undefined)[] = []) =>
+    values.flatMap((value) => (value === undefined ? [] : `${key}=${value}`));
+  return textOf([
+    "# Rewritten by Quorate at each start.",
+    ...["[Match]", `Name=${network.name}`, "[Network]", `DHCP=${asksDhcp(network) ? "ipv4" : "no"}`],
+    ...all("Address", [network.address, network.ipv6Address]),
+    ...all("DNS", spec.nameservers),
+    ...all("Domains", spec.searchDomains),
+    ...all("Gateway", [network.gateway, network.ipv6Gateway]).flatMap((line) => ["[Route]", line, "GatewayOnLink=yes"]),
+    // A clone has the machine id of its source.
+    ...["[DHCPv4]", "ClientIdentifier=mac"],
+  ]);
+}
+
+/** Earlier stanzas of these interfaces go, and all others stay. LXC has set the static addresses. */
+function interfacesFile(present: string, networks: readonly GuestContainerNetwork[]): string {
+  const names = new Set(networks.map(({ name }) => name));
+  let isReplaced = false;
+  const kept = withBlock(present || "auto lo\niface lo inet loopback\n", [])
+    .split("\n")
+    .flatMap((line) => {
+      const [word = "", ...rest] = line.trim().split(/\s+/);
+      if (/^(iface|mapping|auto|allow-.*|source.*)$/.test(word))
+        isReplaced = word === "iface" && names.has(rest[0] ?? "");
+      if (!/^(auto|allow-.*)$/.test(word)) return isReplaced ? [] : [line];
+      const others = rest.filter((name) => !names.has(name));
+      return others.length === 0 ? [] : [[word, ...others].join(" ")];
+    });
+  const own = networks.flatMap((network) => [
+    `auto ${network.name}`,
+    `iface ${network.name} inet ${asksDhcp(network) ? "dhcp" : "manual"}`,
+  ]);
+  return withBlock(kept.join("\n"), own);
+}
+
+/** The text with these lines as its marked block, at the place of an earlier one. */
+function withBlock(text: string, lines: readonly string[]): string {
+  const block = lines.length === 0 ? "" : textOf([BEGIN, ...lines, END]);
+  const begin = text.indexOf(`${BEGIN}\n`);
+  const end = begin < 0 ? -1 : text.indexOf(`\n${END}\n`, begin);
+  if (end >= 0) return text.slice(0, begin) + block + text.slice(end + END.length + 2);
+  return block === "" || text === "" || text.endsWith("\n") ? text + block : `${text}\n${block}`;
+}
+
+function textOf(lines: readonly string[]): string {
+  return `${lines.join("\n")}\n`;
+}

@@ -1,0 +1,44 @@
+/** What each running container was started with. Its definition may have changed since. */
+import { isDeepStrictEqual } from "node:util";
+import type { Host } from "../../host/index.ts";
+import type { GuestKey } from "../driver.ts";
+import { type Container, folderOf, mountPathOf } from "./shape.ts";
+
+export interface Started {
+  readonly guest: Container;
+  /** Files of its root that could not be written. */
+  readonly problems: readonly string[];
+}
+
+export async function writeStarted(host: Host, started: Started): Promise<void> {
+  await host.writeFileAtomic(fileOf(started.guest), JSON.stringify(started), { mode: 0o600, untilReset: true });
+}
+
+export async function readStarted(host: Host, key: GuestKey): Promise<Started | undefined> {
+  const text = await host.readFile(fileOf(key));
+  return text && (JSON.parse(text.toString()) as Started);
+}
+
+/** The fields of the Guest's spec whose change takes effect at the next start. */
+export function pendingChanges(started: Container, wanted: Container): string[] {
+  const [before, after] = [fieldsOf(started), fieldsOf(wanted)];
+  return Object.keys({ ...before, ...after })
+    .filter((name) => !isDeepStrictEqual(before[name], after[name]))
+    .sort();
+}
+
+function fieldsOf(guest: Container): Record<string, unknown> {
+  const { image: _image, mountPaths: _paths, ...container } = guest.spec;
+  // Spelling out a default is no change.
+  const given = Object.entries(container).filter(([, value]) => value !== false);
+  return {
+    "resources.cpu": guest.cpus,
+    "resources.memory": guest.memoryBytes,
+    volumes: guest.volumes.map(({ volume }) => [volume, mountPathOf(guest, volume)]),
+    ...Object.fromEntries(given.map(([name, value]) => [`container.${name}`, value])),
+  };
+}
+
+function fileOf(key: GuestKey): string {
+  return `${folderOf(key)}/started.json`;
+}

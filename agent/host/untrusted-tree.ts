@@ -1,0 +1,89 @@
+import { constants } from "node:fs";
+import { type FileHandle, mkdir, open, rename, rm } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+
+const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;
+/** Of Linux; Node has no constant for it. */
+const O_PATH = 0o10000000;
+const MAX_FILE_BYTES = 16 * 1024 * 1024;
+
+/**
+ * A file system that somebody else controls, such as a container's root. Root must follow no link there, and open no pipe or device. So each
+ * folder of a path is opened through the descriptor of the one before. Paths are absolute within the tree, and have no `..`.
+ */
+export class UntrustedTree {
+  readonly #top: string;
+  readonly #owner: { readonly uid: number; readonly gid: number };
+
+  /** @param top as this process reaches it. @param owner of what is made */
+  constructor(top: string, owner: { readonly uid: number; readonly gid: number }) {
+    this.#top = top;
+    this.#owner = owner;
+  }
+
+  /** Whether there is anything of this name, be it a link. False behind a link. */
+  async has(path: string): Promise<boolean> {
+    await using entry = await this.#entry(path).catch(() => undefined);
+    return entry !== undefined;
+  }
+
+  /** Each byte is one character. Undefined if there is no such file. @throws for a link, and whatever is no small regular file */
+  async read(path: string): Promise<string | undefined> {
+    await using entry = await this.#entry(path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "ENOENT") throw error;
+      return undefined;
+    });
+    if (entry === undefined) return undefined;
+    const stats = await entry.stat();
+    if (!stats.isFile() || stats.size > MAX_FILE_BYTES) throw new Error(`${path} is a link, or no small regular file`);
+    await using file = await open(`/proc/self/fd/${entry.fd}`, "r");
+    return await file.readFile("latin1");
+  }
+
+  /** Replaces a file or a link in one step. Missing folders are made. @param text as `read` gives it */
+  async write(path: string, text: string, mode: number): Promise<void> {
+    await using folder = await this.#folder(dirname(path), mode === 0o600 ? 0o700 : 0o755);
+    const temporary = inside(folder, `.${basename(path)}.quorate`);
+    await rm(temporary, { force: true });
+    await using file = await open(temporary, "wx", mode);
+    await file.chown(this.#owner.uid, this.#owner.gid);
+    await file.chmod(mode);
+    await file.writeFile(text, "latin1");
+    await file.sync();
+    await rename(temporary, inside(folder, basename(path)));
+  }
+
+  async makeFolder(path: string): Promise<void> {
+    await (await this.#folder(path, 0o755)).close();
+  }
+
+  async #entry(path: string): Promise<FileHandle> {
+    await using folder = await this.#folder(dirname(path));
+    return await open(inside(folder, basename(path)), O_PATH | O_NOFOLLOW);
+  }
+
+  /** @param mode with it, missing folders are made */
+  async #folder(path: string, mode?: number): Promise<FileHandle> {
+    if (path === "/") return open(this.#top, O_RDONLY | O_DIRECTORY);
+    if (!path.startsWith("/") || basename(path) === "..") throw new TypeError(`${path} leaves its tree`);
+    await using parent = await this.#folder(dirname(path), mode);
+    const own = inside(parent, basename(path));
+    const enter = () => open(own, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+    try {
+      return await enter();
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === "ENOTDIR" || code === "ELOOP") throw new Error(`${path} is a link, or no folder`);
+      if (code !== "ENOENT" || mode === undefined) throw error;
+    }
+    await mkdir(own, mode);
+    await using made = await enter();
+    await made.chown(this.#owner.uid, this.#owner.gid);
+    await made.chmod(mode);
+    return await enter();
+  }
+}
+
+function inside(folder: FileHandle, name: string): string {
+  return `/proc/self/fd/${folder.fd}/${name}`;
+}
