@@ -1,4 +1,4 @@
 /** What users and agents need to talk through the relay. The relay itself is `main.ts`. */
 export { sessionKey } from "./keys.ts";
-export { newInLog, readBytes, readMessage, sendError, sendMessage } from "./messages.ts";
+export { newInLog, readBytes, readMessage, readPiece, sendError, sendMessage, sendPiece } from "./messages.ts";
 export { connectByRelay, listenAtRelay } from "./tunnel.ts";

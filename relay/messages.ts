@@ -4,8 +4,10 @@
  * - Serial, VNC: raw bytes follow in both directions.
  * - Log: the agent sends `{bytes}` and the log. With `follow`, it sends more of the same as the log grows.
  * - Upload: the user sends `{bytes}` and the file. The agent answers `{}` when the image is stored, or an error at any time.
+ * - Exec: pieces. The user sends the request as JSON, then input; an empty piece ends that. The agent sends output, and last the exit code.
  */
 import type { Readable, Writable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { type ErrorClass, QuorateError } from "../lib/errors.ts";
 
 const MAX_LINE_BYTES = 16 * 1024;
@@ -42,6 +44,28 @@ export async function* readBytes(tunnel: Readable, bytes: number): AsyncGenerato
     left -= chunk.length;
     yield chunk;
   }
+}
+
+const PIECES = ["Request", "Input", "Output", "Errors", "ExitCode"] as const;
+const MAX_PIECE_BYTES = 1024 * 1024;
+
+type PieceKind = (typeof PIECES)[number];
+
+/** A piece is a message whose first byte says its kind. Resolves when the tunnel takes more, or has closed. */
+export function sendPiece(tunnel: Writable, kind: PieceKind, data: Buffer | string): Promise<void> {
+  const piece = Buffer.concat([Buffer.of(PIECES.indexOf(kind)), Buffer.from(data)]);
+  sendMessage(tunnel, { bytes: piece.length });
+  return new Promise((resolve) => tunnel.write(piece, () => resolve()));
+}
+
+/** @throws QuorateError as `readMessage` */
+export async function readPiece(tunnel: Readable): Promise<{ kind: PieceKind; data: Buffer }> {
+  const bytes = await readMessage(tunnel);
+  if (bytes > MAX_PIECE_BYTES) throw unreadable();
+  const piece = await buffer(readBytes(tunnel, bytes));
+  const kind = PIECES[piece[0] ?? -1];
+  if (kind === undefined) throw unreadable();
+  return { kind, data: piece.subarray(1) };
 }
 
 /** The part of a log that is new. The log may have lost its beginning meanwhile; one of another host is new as a whole. */

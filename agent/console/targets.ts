@@ -6,6 +6,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { newInLog, readBytes, readMessage, sendMessage } from "../../relay/index.ts";
 import type { ConsoleAccess } from "../guests/index.ts";
+import { serveExec } from "./exec.ts";
 
 const FOLLOW_MS = 500;
 /** A serial port that nobody reads can stall its guest. So a user who falls behind by more than this is disconnected. */
@@ -59,7 +60,13 @@ export class Targets {
       opened(guest, "ConsoleOpened");
       return this.#log(session, tunnel, signal);
     }
-    if (type === "Exec") throw new QuorateError("NotSupported", `guest "${name}" runs no commands; only containers do`);
+    if (type === "Exec") {
+      const { exec } = access;
+      if (exec === undefined)
+        throw new QuorateError("NotSupported", `guest "${name}" runs no commands; only containers do`);
+      opened(guest, "ConsoleOpened");
+      return serveExec(tunnel, (execution) => exec({ namespace, name }, execution));
+    }
     using _claim = type === "Serial" ? this.#claimSerial(session) : undefined;
     const socket = await access.connect({ namespace, name }, type);
     opened(guest, "ConsoleOpened");
@@ -73,7 +80,7 @@ export class Targets {
       throw new QuorateError("WrongNode", `guest "${name}" is not on node "${node}"`);
     const access = this.#options.console(guest);
     if (access === undefined)
-      throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines have one`);
+      throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines and containers have one`);
     return { guest, access };
   }
 

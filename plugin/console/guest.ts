@@ -10,7 +10,7 @@ const REFUSED_AGAIN_MS = 3_000;
 
 export interface GuestWish {
   readonly name: string;
-  readonly type: "Serial" | "VNC" | "Log";
+  readonly type: "Serial" | "VNC" | "Log" | "Exec";
   readonly follow?: boolean;
 }
 
@@ -19,8 +19,10 @@ export async function openGuest(place: Place, { name, ...wish }: GuestWish): Pro
   const { client, namespace, signal } = place;
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
-  if (guest.spec.machine === undefined)
-    throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines have one`);
+  if (guest.spec.service !== undefined)
+    throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines and containers have one`);
+  if (wish.type === "Exec" && guest.spec.container === undefined)
+    throw new QuorateError("NotSupported", `guest "${name}" is no container; use its console, or SSH`);
   const { nodeName: node, state = "Unknown" } = guest.status ?? {};
   if (node === undefined || (wish.type !== "Log" && ["Stopped", "Unknown"].includes(state)))
     throw new QuorateError(

@@ -31,7 +31,7 @@ export async function openSession(place: Place, wish: Omit<ConsoleSessionSpec, "
   const spec = { ...wish, user: await client.userName({ signal }), publicKey };
   await client.create(CONSOLE_SESSIONS, { metadata, spec }, { fieldManager: "kubectl-quorate" }).catch((error) => {
     if (!(error instanceof ForbiddenError) || error.reason !== "Forbidden") throw error;
-    const role = wish.type === "Upload" ? "quorate-admin" : "quorate-console";
+    const role = wish.type === "Upload" || wish.type === "Exec" ? "quorate-admin" : "quorate-console";
     const remedy = `kubectl create rolebinding NAME -n ${namespace} --clusterrole=${role} --user=${spec.user}`;
     throw new QuorateError("Forbidden", `${error.message}\nAn administrator can allow it: ${remedy}`);
   });

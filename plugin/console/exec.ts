@@ -1,0 +1,40 @@
+import type { Duplex } from "node:stream";
+import { readPiece, sendPiece } from "../../relay/index.ts";
+import { usageError } from "../failures.ts";
+import { openGuest } from "./guest.ts";
+import type { Place } from "./session.ts";
+
+export interface ExecOptions {
+  readonly stdin: boolean;
+  readonly tty: boolean;
+}
+
+/** Runs a command in a container, on this process's streams. It is never repeated. @returns its exit code */
+export async function execIn(place: Place, name: string, command: readonly string[], options: ExecOptions) {
+  const { stdin, stdout, stderr } = process;
+  if (options.tty && !stdin.isTTY) throw usageError("--tty needs a terminal as input; leave it out");
+  const type = /^[\w.+-]{1,64}$/.exec(process.env.TERM ?? "")?.[0] ?? "xterm";
+  const terminal = options.tty ? { name: type, rows: stdout.rows || 24, columns: stdout.columns || 80 } : undefined;
+  const { tunnel } = await openGuest(place, { name, type: "Exec" });
+  const isRaw = options.tty && options.stdin;
+  try {
+    await sendPiece(tunnel, "Request", JSON.stringify({ command, terminal }));
+    if (isRaw) stdin.setRawMode(true);
+    if (options.stdin) passInput(tunnel).catch(() => {});
+    else if (!options.tty) await sendPiece(tunnel, "Input", "");
+    for (;;) {
+      const { kind, data } = await readPiece(tunnel);
+      if (kind === "ExitCode") return Number(data.toString()) & 255;
+      await new Promise((resolve) => (kind === "Errors" ? stderr : stdout).write(data, resolve));
+    }
+  } finally {
+    if (isRaw) stdin.setRawMode(false);
+    stdin.destroy();
+    tunnel.destroy();
+  }
+}
+
+async function passInput(tunnel: Duplex): Promise<void> {
+  for await (const data of process.stdin) await sendPiece(tunnel, "Input", data);
+  await sendPiece(tunnel, "Input", "");
+}
