@@ -35,6 +35,7 @@ export function check(request: Request, around: Surroundings): Verdict {
   const nodes = namesOf(around.nodes).filter((each) => storage.nodeNames?.includes(each) !== false);
   if (node !== undefined && !nodes.includes(node))
     throw usageError(`--node ${node} is no node with storage "${storage.name}"; ${choices(nodes)}`);
+  if (request.isContainer) checkContainer(storage, around.nodes);
   checkImage(request, around.images);
   checkBridge(request, around.nodes);
   const selectsIt = ({ spec }: HAPolicy | ReplicationPolicy) =>
@@ -54,7 +55,9 @@ export function check(request: Request, around: Surroundings): Verdict {
   const isStuck = starts && copies === 0 && policy === undefined && storage.shared !== true;
   const warnings = [
     ...(isStuck ? [`${name} has no copy, so it cannot fail over; --copies 1 makes one`] : []),
-    ...(hasLogin ? [] : ["a cloud image lets nobody log in without --ssh-key, --password-stdin or --user-data"]),
+    ...(hasLogin || request.isContainer
+      ? []
+      : ["a cloud image lets nobody log in without --ssh-key, --password-stdin or --user-data"]),
   ];
   return { storageName: storage.name, starts, warnings };
 }
@@ -65,6 +68,16 @@ function storageOf({ storage }: Request, storages: readonly ClusterStorage[]): C
   if (storages.length === 0) throw usageError("the Cluster has no storage for the disk; add one to spec.storages");
   const problem = storage === undefined ? "--storage is missing" : `the Cluster has no storage "${storage}"`;
   throw usageError(`${problem}; ${choices(storages.map(({ name }) => name))}`);
+}
+
+function checkContainer({ name, type }: ClusterStorage, nodes: readonly ClusterNode[]): void {
+  if (type === "Directory") throw usageError(`storage "${name}" is a Directory; a container needs ZFS or Btrfs`);
+  // A node that has not reported yet may have it.
+  if (
+    nodes.length > 0 &&
+    nodes.every(({ status }) => status?.machines !== undefined && status.containers === undefined)
+  )
+    throw usageError("no node has LXC; install lxc on the hosts");
 }
 
 function checkImage({ image, disk, namespace }: Request, images: readonly GuestImage[]): void {

@@ -22,11 +22,30 @@ interface Flags extends Omit<Request, "namespace" | "name" | "sshKeys" | "passwo
 }
 
 export function addCreating(top: Command): void {
-  top
-    .command("create")
-    .description("create a virtual machine")
-    .command("guest")
+  const create = top.command("create").description("create a virtual machine or a container");
+  withCommonFlags(create.command("guest"))
     .description("create a virtual machine from an image, and follow it until it runs")
+    .option("--user <name>", "user that gets keys and password [the image's default user]")
+    .option("--password-stdin", "read a password for the console from standard input, into a Secret")
+    .option("--user-data <file>", "user data of cloud-init, into a Secret")
+    .option("--uefi", "boot by UEFI instead of BIOS")
+    .option("--secure-boot", "boot by UEFI with Secure Boot")
+    .option("--tpm", "add a TPM 2.0")
+    .option("--no-guest-agent", "the image has no QEMU guest agent")
+    .action(withConnection(createGuest));
+  withCommonFlags(create.command("container"))
+    .description("create an unprivileged container from a tar image, and follow it until it runs")
+    .option("--nesting", "let it make containers and sandboxes, as Docker and many units of systemd do")
+    .option("--keyctl", "allow the system call keyctl, which Docker needs")
+    .action(
+      withConnection((connection, name: string, flags: Flags) =>
+        createGuest(connection, name, { ...flags, isContainer: true, guestAgent: true }),
+      ),
+    );
+}
+
+function withCommonFlags(command: Command): Command {
+  return command
     .argument("<name>", "name of the Guest", objectName)
     .option("--image <name>", "the GuestImage that its disk is made from")
     .addOption(new Option("--image-file <name>", "or a file in the image folder of the hosts").conflicts("image"))
@@ -39,22 +58,14 @@ export function addCreating(top: Command): void {
     .option("--address <ip/prefix>", "static address, such as 192.0.2.10/24 [DHCP]")
     .option("--gateway <ip>", "default gateway, with --address")
     .option("--nameserver <ip>", "DNS server, with --address; can be repeated", repeated)
-    .option("--user <name>", "user that gets keys and password [the image's default user]")
     .option("--ssh-key <file>", "file with public SSH keys; can be repeated", repeated)
-    .option("--password-stdin", "read a password for the console from standard input, into a Secret")
-    .option("--user-data <file>", "user data of cloud-init, into a Secret")
-    .option("--uefi", "boot by UEFI instead of BIOS")
-    .option("--secure-boot", "boot by UEFI with Secure Boot")
-    .option("--tpm", "add a TPM 2.0")
-    .option("--no-guest-agent", "the image has no QEMU guest agent")
     .option("--ha", "put it under HA, which starts it and keeps it running")
     .option("--copies <count>", "replicate its disk to so many other nodes", countOf, 0)
     .option("--schedule <schedule>", "when to replicate, with --copies [*/15: every 15 minutes]")
     .option("--dry-run", "check everything, and create nothing; with -o, print the objects")
     .addOption(formatOption())
     .option("--no-wait", "return as soon as the objects exist")
-    .addOption(timeoutOption("longest wait", "30m"))
-    .action(withConnection(createGuest));
+    .addOption(timeoutOption("longest wait", "30m"));
 }
 
 async function createGuest({ client, namespace }: Connection, name: string, flags: Flags): Promise<void> {
@@ -137,11 +148,15 @@ function printObjects(objects: readonly NewObject[], { output }: Format): void {
   else print(items.map((item) => dump(item, { lineWidth: -1 })).join("---\n"));
 }
 
-function summary({ status }: Guest, { name, namespace, bridge }: Request): string {
+function summary({ status }: Guest, { name, namespace, bridge, isContainer }: Request): string {
   const [address] = status?.addresses ?? [];
-  const unknown = "\nIts address is not known: that needs qemu-guest-agent in the machine, or a static address.";
+  const needs = isContainer ? "a DHCP client in the container" : "qemu-guest-agent in the machine";
+  const unknown = `\nIts address is not known: that needs ${needs}, or a static address.`;
+  const entry = isContainer
+    ? `A shell: kubectl quorate exec -it ${name} -n ${namespace} -- sh -l`
+    : `Its console: kubectl quorate console ${name} -n ${namespace}`;
   const where = address === undefined ? `.${bridge === undefined ? "" : unknown}` : ` at ${address}`;
-  return `Its console: kubectl quorate console ${name} -n ${namespace}\n${name} runs on ${status?.nodeName}${where}`;
+  return `${entry}\n${name} runs on ${status?.nodeName}${where}`;
 }
 
 function repeated(value: string, before: readonly string[] = []): string[] {

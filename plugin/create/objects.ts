@@ -1,4 +1,4 @@
-/** The objects of a new machine. Pure. */
+/** The objects of a new machine or container. Pure. */
 import { GUESTS, HA_RESOURCES, REPLICATION_POLICIES } from "../../crds/index.ts";
 import { type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
 
@@ -31,7 +31,11 @@ export interface Request {
   readonly uefi?: boolean;
   readonly secureBoot?: boolean;
   readonly tpm?: boolean;
+  /** Its address can be learnt. Always so for a container. */
   readonly guestAgent: boolean;
+  readonly isContainer?: boolean;
+  readonly nesting?: boolean;
+  readonly keyctl?: boolean;
   readonly ha?: boolean;
   readonly copies: number;
   readonly schedule?: string;
@@ -62,11 +66,23 @@ export function objectsOf(request: Request, storageName: string): NewObject[] {
       spec: {
         initialNodeName: request.node,
         resources: { cpu: request.cpu, memory: request.memory },
-        machine: machineOf(request, secretName),
+        ...(request.isContainer ? { container: containerOf(request) } : { machine: machineOf(request, secretName) }),
         volumes: [{ name: "root", storageName, size: request.disk }],
       },
     }),
   ];
+}
+
+function containerOf(request: Request): object {
+  const { bridge, address, gateway, sshKeys, nesting, keyctl } = request;
+  const addresses = address?.includes(":")
+    ? { ipv6Address: address, ipv6Gateway: gateway, dhcp: false }
+    : { address, gateway };
+  return {
+    ...{ image: request.image ?? request.imageFile, nesting, keyctl, nameservers: request.nameserver },
+    sshKeys: sshKeys.length === 0 ? undefined : sshKeys,
+    networks: bridge === undefined ? undefined : [{ name: "eth0", bridge, ...addresses }],
+  };
 }
 
 function machineOf(request: Request, secretName: string): object {

@@ -90,7 +90,8 @@ function copies({ jobs }: Seen, wanted: number): Step {
 function address({ guest }: Seen): Step {
   const [text] = guest.status?.addresses ?? [];
   if (text !== undefined) return { name: "address", state: "Done", text };
-  return { name: "address", state: "Waiting", text: "waiting for the machine to boot, and its guest agent to answer" };
+  const awaited = guest.spec.container ? "DHCP" : "the machine to boot, and its guest agent to answer";
+  return { name: "address", state: "Waiting", text: `waiting for ${awaited}` };
 }
 
 function hasDisks({ status }: Guest): boolean {
