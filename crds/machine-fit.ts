@@ -1,12 +1,16 @@
-/** Whether a node has what a virtual machine needs. */
-import type { ClusterNode, Guest, GuestMachine, NodeMachines } from "./types.ts";
+/** Whether a node has what a machine or container needs. */
+import type { ClusterNode, Guest, GuestMachine, GuestNetwork, NodeMachines } from "./types.ts";
 
 /** `status.machines.bridges` has no more names, so a full list may be incomplete. */
 const MOST_BRIDGES = 256;
 
 /** Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node. Undefined: nothing is known against it. */
 export function whyNotStartable(guest: Guest, { status }: Pick<ClusterNode, "status">): string | undefined {
-  const { machine } = guest.spec;
+  const { machine, container } = guest.spec;
+  if (container !== undefined)
+    return status?.containers === undefined
+      ? "reports no LXC; install lxc, or upgrade its agent"
+      : lackingBridge(status.machines, container.networks, "container");
   if (machine?.driver !== "QEMU") return undefined;
   const offer = status?.machines;
   if (offer === undefined) {
@@ -20,11 +24,21 @@ export function whyNotStartable(guest: Guest, { status }: Pick<ClusterNode, "sta
   if (machine.firmware === "UEFI" && !offer.firmware?.includes(firmware))
     return `has no ${firmware} firmware; install ovmf or edk2-ovmf`;
   if (machine.tpm === "Enabled" && offer.tpm !== true) return "has no swtpm for the TPM; install swtpm";
-  const { bridges = [] } = offer;
-  const unplugged = machine.networks?.find(({ bridge }) => !bridges.includes(bridge));
-  if (unplugged !== undefined && bridges.length < MOST_BRIDGES)
-    return `has no bridge ${unplugged.bridge}; create it, or correct machine.networks`;
-  return lackingHardware(offer, { ...guest.status?.hardware, ...machine });
+  return (
+    lackingBridge(offer, machine.networks, "machine") ??
+    lackingHardware(offer, { ...guest.status?.hardware, ...machine })
+  );
+}
+
+function lackingBridge(
+  offer: NodeMachines | undefined,
+  networks: readonly Pick<GuestNetwork, "bridge">[] | undefined,
+  field: string,
+): string | undefined {
+  const { bridges = [] } = offer ?? {};
+  const unplugged = networks?.find(({ bridge }) => !bridges.includes(bridge));
+  if (unplugged === undefined || bridges.length >= MOST_BRIDGES) return undefined;
+  return `has no bridge ${unplugged.bridge}; create it, or correct ${field}.networks`;
 }
 
 /** A field in use that an agent without `status.machines` would ignore. */

@@ -1,4 +1,5 @@
 /** What agents, controllers and the plugin share about snapshots, clones and drills. Pure. */
+import { cloneOfContainer } from "./containers.ts";
 import type { GuestSnapshot, GuestSource, GuestSpec } from "./types.ts";
 
 /** Annotation of a GuestSnapshot that an agent recreated: the name of the snapshot on the storages. No new snapshot is taken for such an object. */
@@ -21,9 +22,8 @@ export function definitionOf({ status }: Pick<GuestSnapshot, "status">): GuestSp
   return status?.definition as GuestSpec | undefined;
 }
 
-/** The spec of a new machine like this one, without all that two guests must not share. Undefined for a guest that is no machine. */
+/** The spec of a new machine or container like this one, without all that two guests must not share. Undefined for a service. */
 export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | undefined {
-  if (spec.machine === undefined) return undefined;
   const {
     vmid: _vmid,
     initialNodeName: _node,
@@ -32,14 +32,15 @@ export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | und
     readinessProbe,
     ...rest
   } = spec;
+  const probe = readinessProbe !== undefined && readinessProbe.address === undefined && { readinessProbe };
+  const common = { ...rest, onBoot: false, source, ...probe };
+  if (spec.container !== undefined) return { ...common, container: cloneOfContainer(spec.container) };
+  if (spec.machine === undefined) return undefined;
   const { image: _image, uuid: _uuid, networks, cloudInit, ...machine } = spec.machine;
   const { networkData: _static, ...seed } = cloudInit ?? {};
   const cards = networks?.map(({ macAddress: _mac, address: _address, gateway: _gateway, ...card }) => card);
   return {
-    ...rest,
-    onBoot: false,
-    source,
-    ...(readinessProbe !== undefined && readinessProbe.address === undefined && { readinessProbe }),
+    ...common,
     machine: { ...machine, ...(cards && { networks: cards }), ...(cloudInit && { cloudInit: seed }) },
   };
 }

@@ -1,7 +1,7 @@
 /** The ports between the hosts of a cluster, as rules of nftables. Pure. */
 
 import { isIP } from "node:net";
-import type { Cluster, ClusterNode, Guest, RequiredPort } from "../crds/index.ts";
+import { type Cluster, type ClusterNode, type Guest, networksOf, type RequiredPort } from "../crds/index.ts";
 import { familyOf, isInNetwork } from "../lib/networks.ts";
 
 export interface FirewallInput {
@@ -48,7 +48,7 @@ export function firewallRules({ cluster, nodes, rulesOnly }: FirewallInput): str
  * switches pass that chain too. No table of ours could help: a packet that any table drops is dropped.
  */
 export function bridgeRules(guests: readonly Guest[]): string {
-  const named = guests.flatMap(({ spec }) => (spec.machine?.networks ?? []).map(({ bridge }) => bridge));
+  const named = guests.flatMap(({ spec }) => networksOf(spec).map(({ bridge }) => bridge));
   const bridges = [...new Set(named)].filter((bridge) => /^\w[\w.-]*$/.test(bridge)).toSorted();
   if (bridges.length === 0) return "# No guest is plugged into a bridge.\n";
   return lines([

@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
-import type { Guest } from "../../crds/index.ts";
+import { type Guest, networksOf } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { macAddressOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
@@ -21,7 +21,7 @@ export async function guestAt(
 ): Promise<string | undefined> {
   const owners = new Map(
     guests.flatMap(({ metadata: { name, namespace = "" }, spec, status }) =>
-      (spec.machine?.networks ?? []).map((network) => [
+      networksOf(spec).map((network) => [
         network.macAddress?.toLowerCase() ?? macAddressOf({ name, namespace }, status?.vmid ?? 0, network.name),
         name,
       ]),

@@ -6,6 +6,7 @@ import {
   findCondition,
   GUESTS,
   type Guest,
+  type GuestContainer,
   type GuestMachine,
   hadDisks,
   MANAGERS,
@@ -129,6 +130,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     initialNodeName: _node,
     runStrategy,
     machine,
+    container,
     volumes = [],
     template,
     ...rest
@@ -144,6 +146,7 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     source,
     volumes: volumes.map((volume) => ({ ...volume, storageName: restore.spec.storageName ?? volume.storageName })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
+    ...(container !== undefined && { container: withoutImage(container) }),
     // Overrides are in the fields already, and would undo what is changed here.
     ...(template?.takenSpec && { template: { name: template.name, takenSpec: template.takenSpec } }),
     ...(runStrategy !== undefined && { runStrategy: runStrategy === "Always" ? ("Halted" as const) : runStrategy }),
@@ -161,6 +164,10 @@ function withoutReferences({ image: _image, cloudInit, ...machine }: GuestMachin
   if (cloudInit === undefined) return machine;
   const { password: _password, userData: _userData, networkData: _networkData, ...plain } = cloudInit;
   return { ...machine, cloudInit: plain };
+}
+
+function withoutImage({ image: _image, ...container }: GuestContainer): GuestContainer {
+  return container;
 }
 
 /** Windows and UEFI must find their devices where they were. The generation ID is left out: the data are older. */

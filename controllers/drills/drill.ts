@@ -10,6 +10,8 @@ import {
   type FailoverTest,
   findCondition,
   type Guest,
+  type GuestContainer,
+  networksOf,
   REQUEST_ANNOTATION,
   type RunningDrill,
   theCluster,
@@ -28,11 +30,11 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
   if (guest === undefined)
     return failed("GuestNotFound", `there is no Guest "${spec.guestName}"; correct spec.guestName`);
   const { machine } = guest.spec;
-  if (machine === undefined)
-    return failed("NotSupported", `Guest "${spec.guestName}" is no machine, so it has no clones`);
-  if (machine.networks?.some(({ bridge }) => bridge === spec.bridge))
+  if (guest.spec.service !== undefined)
+    return failed("NotSupported", `Guest "${spec.guestName}" is a service, so it has no clones`);
+  if (networksOf(guest.spec).some(({ bridge }) => bridge === spec.bridge))
     return failed("BridgeInUse", `the real guest is on bridge ${spec.bridge}; name a bridge that is cut off from it`);
-  if (spec.readiness.type === "GuestAgent" && machine.agent !== "Enabled")
+  if (spec.readiness.type === "GuestAgent" && machine?.agent !== "Enabled")
     return failed("NoGuestAgent", `Guest "${spec.guestName}" has no machine.agent; choose another spec.readiness`);
   return undefined;
 }
@@ -76,7 +78,7 @@ export function cloneOf(
   const { name, namespace = "" } = test.metadata;
   const { guestName, backupStoreName: storeName, bridge, readiness } = test.spec;
   const source = storeName === undefined ? { copyOf: guestName } : { backup: { storeName, guestName } };
-  const { readinessProbe: _, machine, ...spec } = cloneSpec(guest.spec, source) ?? guest.spec;
+  const { readinessProbe: _, machine, container, ...spec } = cloneSpec(guest.spec, source) ?? guest.spec;
   const { type, text, ...port } = readiness;
   const networks =
     bridge === undefined ? [] : (machine?.networks ?? []).map(({ vlan: _vlan, ...card }) => ({ ...card, bridge }));
@@ -97,7 +99,20 @@ export function cloneOf(
       ...(drill.nodeName !== undefined && { initialNodeName: drill.nodeName }),
       ...(type !== "Console" && { readinessProbe: { type, ...port, periodSeconds: 1 } }),
       ...(machine !== undefined && { machine: { ...machine, networks } }),
+      ...(container !== undefined && { container: cutOff(container, bridge) }),
     },
+  };
+}
+
+/** It reaches neither the real network nor, for writing, the real guest's folders. `config` could give it both. */
+function cutOff(
+  { config: _config, networks = [], hostFolders, ...rest }: GuestContainer,
+  bridge: string | undefined,
+): GuestContainer {
+  return {
+    ...rest,
+    networks: bridge === undefined ? [] : networks.map(({ vlan: _vlan, ...network }) => ({ ...network, bridge })),
+    ...(hostFolders && { hostFolders: hostFolders.map((folder) => ({ ...folder, readOnly: true })) }),
   };
 }
 

@@ -16,7 +16,8 @@ export function overridden(base: Fields, overrides: object = {}): Fields {
   const merged = Object.entries(overrides).map(([name, value]) => {
     const before = base[name];
     if (isFields(value) && isFields(before) && !REFERENCES.includes(name)) return [name, overridden(before, value)];
-    if (!Array.isArray(value) || !Array.isArray(before) || !before.every(isFields)) return [name, value];
+    if (!Array.isArray(value) || !Array.isArray(before) || !before.every(isFields) || name === "idMap")
+      return [name, value];
     const named = (list: readonly Fields[], item: Fields) => list.find((each) => each.name === item.name);
     const added = value.filter((item) => named(before, item) === undefined);
     return [name, [...before.map((item) => overridden(item, named(value, item))), ...added]];

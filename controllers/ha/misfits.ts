@@ -1,5 +1,5 @@
 /** Guests that no node can run as they are defined. Pure. */
-import { byAge, bytesOf, type Guest } from "../../crds/index.ts";
+import { byAge, bytesOf, type Guest, networksOf, whyNotAllowed } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import type { ClusterObjects } from "./objects.ts";
 
@@ -17,6 +17,7 @@ export function misfits(objects: ClusterObjects): (guest: Guest) => Misfit | und
     const isRival = claimsOf(guest).some((claim) => contested.has(claim));
     return (
       storageMissing(guest, objects) ??
+      unfitContainer(guest, objects) ??
       (isRival ? takenByOlder(guest, objects.guests) : undefined) ??
       tooLarge(guest, objects)
     );
@@ -48,6 +49,16 @@ function storageMissing({ metadata: { name }, spec, status }: Guest, { cluster }
   return undefined;
 }
 
+function unfitContainer({ metadata: { name }, spec }: Guest, { cluster }: ClusterObjects): Misfit | undefined {
+  if (spec.container === undefined) return undefined;
+  const forbidden = whyNotAllowed(name, spec.container, cluster.spec.containers);
+  if (forbidden !== undefined) return { reason: "NotAllowed", message: forbidden };
+  const folders = (cluster.spec.storages ?? []).filter(({ type }) => type === "Directory");
+  const volume = spec.volumes?.find(({ storageName }) => folders.some((storage) => storage.name === storageName));
+  const message = `Guest "${name}", volume "${volume?.name}": a container needs a storage of type ZFS or Btrfs; make the guest anew with one`;
+  return volume && { reason: "NotSupported", message };
+}
+
 /** Two guests would start, stop and answer for one unit, or take each other's packets. The older one has it. */
 function takenByOlder(guest: Guest, guests: readonly Guest[]): Misfit | undefined {
   const { name } = guest.metadata;
@@ -62,7 +73,7 @@ function takenByOlder(guest: Guest, guests: readonly Guest[]): Misfit | undefine
     }
     const address = hardwareAddresses(other).find((each) => addresses.has(each));
     if (address !== undefined) {
-      const message = `Guest "${name}" has the hardware address ${address}, as ${older} has; give it another in spec.machine.networks, or leave it out`;
+      const message = `Guest "${name}" has the hardware address ${address}, as ${older} has; give it another in spec.${guest.spec.container ? "container" : "machine"}.networks, or leave it out`;
       return { reason: "MACAddressNotUnique", message };
     }
   }
@@ -70,7 +81,7 @@ function takenByOlder(guest: Guest, guests: readonly Guest[]): Misfit | undefine
 }
 
 function hardwareAddresses({ spec }: Guest): string[] {
-  return (spec.machine?.networks ?? []).flatMap(({ macAddress }) => macAddress?.toLowerCase() ?? []);
+  return networksOf(spec).flatMap(({ macAddress }) => macAddress?.toLowerCase() ?? []);
 }
 
 /**

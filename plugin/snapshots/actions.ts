@@ -124,11 +124,18 @@ export async function restoreSnapshot(
   const change = { metadata: { uid: guest.metadata.uid }, spec: mergePatchOf(present, earlier) };
   await client.mergePatch(GUESTS, guest.metadata, change, AS_PLUGIN);
   const back = JSON.stringify({ spec: mergePatchOf(earlier, present) });
-  return `${said}\n${guestName}: its machine, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
+  return `${said}\n${guestName}: its ${spec.container ? "container" : "machine"}, resources and readiness probe are as in ${name}. This merge patch undoes that: ${back}`;
 }
 
 /** Another guest may have got the earlier addresses since. */
 function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
+  if (earlier.container?.networks !== undefined) {
+    const networks = earlier.container.networks.map(({ name, bridge, vlan }) => {
+      const { vlan: _vlan, ...addresses } = present.container?.networks?.find((each) => each.name === name) ?? {};
+      return { ...addresses, name, bridge, ...(vlan && { vlan }) };
+    });
+    return { ...earlier, container: { ...earlier.container, networks } };
+  }
   if (earlier.machine?.networks === undefined) return earlier;
   const networks = earlier.machine.networks.map(
     ({ macAddress: _mac, address: _address, gateway: _gateway, ...card }) => {
@@ -140,8 +147,8 @@ function withAddressesOf(present: GuestSpec, earlier: GuestSpec): GuestSpec {
 }
 
 /** Volumes can neither shrink nor return, also those of UEFI and TPM. Whether the guest runs is no part of a snapshot. */
-function hardwareOf({ machine, resources, readinessProbe }: GuestSpec): object {
-  return { machine: machine && { ...machine, stateGeneration: undefined }, resources, readinessProbe };
+function hardwareOf({ machine, container, resources, readinessProbe }: GuestSpec): object {
+  return { machine: machine && { ...machine, stateGeneration: undefined }, container, resources, readinessProbe };
 }
 
 /** The JSON merge patch from one value to the other. */
@@ -164,7 +171,7 @@ export async function clone(
   const definition = definitionOf(snapshot) ?? (await read(at, GUESTS, snapshot.spec.guestName)).spec;
   const spec = cloneSpec(definition, { snapshotName });
   if (spec === undefined)
-    throw new QuorateError("NotSupported", `${snapshotName} is of no machine, so it has no clones`);
+    throw new QuorateError("NotSupported", `${snapshotName} is of a service, so it has no clones`);
   const initialNodeName = nodeWith(snapshot, flags.node);
   const wishes = { initialNodeName, ...(flags.start && { runStrategy: "Always" as const }) };
   await client.create(GUESTS, { metadata: { namespace, name }, spec: { ...spec, ...wishes } }, AS_PLUGIN);
