@@ -3635,9 +3635,9 @@ export type GuestDeviceBus = "PCI" | "PCIBridge" | "SCSI" | "SATA" | "CD";
 export const GuestDeviceBus = ["PCI", "PCIBridge", "SCSI", "SATA", "CD"] as const;
 
 /**
- * A disk image or an ISO for machines. Each node that needs it downloads it, checks its digest and converts it to raw.
- * It may be qcow2, raw, vmdk, vhdx or ISO, also compressed with xz, gzip or zstd. Without a url it is uploaded with
- * "kubectl quorate image upload".
+ * A disk image or an ISO for machines, or a root file system for containers. Each node that needs it downloads it,
+ * checks its digest and converts it to raw. It may be qcow2, raw, vmdk, vhdx, ISO or tar, also compressed with xz,
+ * gzip or zstd. Without a url it is uploaded with "kubectl quorate image upload".
  */
 export interface GuestImage {
   apiVersion: "quorate.dev/v1alpha1";
