@@ -304,6 +304,7 @@ export class NodeReplication {
         return verdict;
       },
       mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
+      hasFileSystems: (vmid) => admission.hasFileSystems(vmid),
       sharedLimit: (address) => this.#bandwidth.receivingAt(address),
       report: this.#options.report,
       channels: () => this.#channels,

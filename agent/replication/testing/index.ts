@@ -18,6 +18,8 @@ import {
 import { testAuthority } from "../transfer/testing/index.ts";
 
 const TIMEOUT_MS = 600_000;
+/** Guests from this vmid on are containers. */
+export const FIRST_CONTAINER = 70_000;
 
 /** A node with a real storage that serves its volumes. */
 export interface TestNode {
@@ -54,6 +56,7 @@ export class TestNodes implements AsyncDisposable {
         listen: { address: "127.0.0.1", port: 0 },
         isMember: () => true,
         vmidOf: (uid) => Number(uid.slice(1)),
+        hasFileSystems: (vmid) => vmid >= FIRST_CONTAINER,
         mayList: async () => ({ allowed: true }),
         mayReceive: async () => answers.verdict(),
         log: Object.assign(processLog("test"), { level: "silent" }),

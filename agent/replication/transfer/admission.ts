@@ -97,6 +97,12 @@ export class Admission {
     return { allowed: true };
   }
 
+  hasFileSystems(vmid: number): boolean {
+    return this.#options.guests
+      .list()
+      .some(({ spec, status }) => status?.vmid === vmid && spec.container !== undefined);
+  }
+
   #requireTouch(known: Known<unknown>, what: string): void {
     const ageMs = known.lastSeenAgeMs();
     if (known.synced && ageMs <= OUT_OF_TOUCH_MS) return;

@@ -36,6 +36,8 @@ export interface ServedVolumes {
    * neither owns nor runs it. An error counts as a refusal.
    */
   readonly mayReceive: (vmid: number, from: string) => Promise<Verdict>;
+  /** Whether the volumes of this guest are file systems. A source has no say in that. */
+  readonly hasFileSystems?: (vmid: number) => boolean;
   /** What a stream to this address of the node shares with other streams. */
   readonly sharedLimit?: (address: string) => Limit | undefined;
   /** Resolves when the node has reported its disks. A guest's last data are acknowledged only then. */
@@ -87,7 +89,11 @@ export async function answer(
   await admit();
   switch (request.op) {
     case "receive": {
-      const { stream, marks, volume: sent } = request;
+      const { marks, volume: sent } = request;
+      const stream = {
+        ...request.stream,
+        ...(options.hasFileSystems?.(volume.vmid) && { isFileSystem: true as const }),
+      };
       const arrival = { job, guest: sent.guest, marks, stamp: asStamp(request.stamp) };
       const incoming = socket === undefined ? framed(connection, request, limit) : bare(connection, socket);
       const receive = options.receiveStream ?? receiveStream;
