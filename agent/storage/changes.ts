@@ -36,7 +36,7 @@ const REPLICATION: Effects<ReplicationStorage> = {
   stamp: ({ vmid }, stamp, version) => ({ vmid, ...(version && { snapshots: { stamp } }) }),
   ...all(ofVolume, "becomeCopy", "rollBack", "branchOff", "finishBranch", "setAside", "remove"),
   ...all(null, "atomicSnapshots", "isUnchanged", "isSame", "send", "receive", "positionOf", "failure"),
-  ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release"),
+  ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release", "usedBytes"),
 };
 const BRANCHES: Effects<KeptBranches> = {
   ...all(ofVolume, "replace", "show"),

@@ -119,14 +119,11 @@ export async function askAboutFile(
 }
 
 /** Whether root on the host can write the file now: false on a read-only file system. */
-export async function isWritable(host: Host, path: string): Promise<boolean> {
+export async function isWritable(host: Host, path: string, isFolder = false): Promise<boolean> {
   // Opening for appending changes nothing, and fails where writing would.
-  return host
-    .run("dd", ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat", "oflag=append", "status=none"], {
-      timeoutMs: TIMEOUT_MS,
-    })
-    .then(
-      () => true,
-      () => false,
-    );
+  const append = ["if=/dev/null", `of=${path}`, "conv=notrunc,nocreat", "oflag=append", "status=none"];
+  return host.run(isFolder ? "test" : "dd", isFolder ? ["-w", path] : append, { timeoutMs: TIMEOUT_MS }).then(
+    () => true,
+    () => false,
+  );
 }

@@ -1,4 +1,5 @@
 import type { StorageState } from "../../crds/index.ts";
+import type { FileSystem } from "./file-system.ts";
 import type { ActiveVolume, IncomingCopies } from "./incoming.ts";
 import type { KeptBranches } from "./kept-branches.ts";
 import type { JobId, VolumeId } from "./names.ts";
@@ -36,6 +37,8 @@ export interface VolumeState {
   readonly tookOverAt?: number;
   /** Of a disk that is no copy: the run that writes or wrote it, or the stamp of the copy that it was taken over from. */
   readonly stamp?: Stamp | undefined;
+  /** The volume is a file system, and no disk. */
+  readonly isFileSystem?: true;
   readonly referencedBytes?: number;
   /** The storage encrypts the volume. Only a raw stream of it is encrypted. */
   readonly encrypted?: true;
@@ -56,6 +59,19 @@ export interface FoundVolume {
   readonly guest?: string;
   /** The job whose copy it is. */
   readonly replicaOf?: JobId;
+}
+
+export interface NewVolume {
+  /** Of a file system: its quota. */
+  readonly sizeBytes: number;
+  /** An absolute path on the host: a raw disk, or for a file system what `fillFileSystem` takes. */
+  readonly image?: string;
+  /** The volume may be a clone of the image. */
+  readonly mayClone?: boolean;
+  /** The uid of the Guest object. */
+  readonly guest?: string;
+  /** Absent: it is a disk. */
+  readonly fileSystem?: FileSystem | undefined;
 }
 
 export interface ExistingDisk {
@@ -79,16 +95,13 @@ export interface StorageDriver {
   readonly snapshots?: SnapshotAccess;
 
   /**
-   * Makes the volume when there is none: sparse, of `sizeBytes`, filled from `image` (an absolute path on the host, raw)
-   * when given; with `mayClone` it may be a clone of the image. Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
+   * Makes the volume when there is none: sparse, and filled at once or not at all.
+   * Existing data is never touched, so that calling it again is harmless. Only for a volume that never had
    * data: for any other, a missing disk is a loss to be shown, not to be papered over with an empty one. A disk that is
    * there and does not say that it is of `guest` (the uid of its object) is left over from another: `OtherGuest`.
-   * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`.
+   * Errors: `StorageMissing`, `NoSpace`, `VolumeIsReplica`, `OtherGuest`, `ImageTooLarge`, `ImageMissing`, `ImageRefused`, `NotSupported`.
    */
-  ensureVolume(
-    id: VolumeId,
-    options: { sizeBytes: number; image?: string; mayClone?: boolean; guest?: string },
-  ): Promise<{ path: string }>;
+  ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }>;
 
   /** Throws `OtherGuest` if the volume exists and belongs to another Guest object. */
   requireGuest(id: VolumeId, guest: string | undefined): Promise<void>;
@@ -97,11 +110,13 @@ export interface StorageDriver {
    * Prepares the volume for its guest on this node: mounted, writable and no longer a replica. A replica first gets the marks of
    * `marksOfTakeOver` and its `tookOverAt`. Only the node that owns the guest may call this. The volume gets the uid of the Guest object.
    * Returns the path of the disk on the host. Errors: `DataMissing`, `StorageMissing`, `OtherGuest`, `NotWritable`, `KeyNotLoaded`.
+   * @param fileSystem the guest takes it for one. A dataset that other software made becomes one by this
    */
-  activate(id: VolumeId, guest?: string): Promise<ActiveVolume>;
+  activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume>;
 
   /**
-   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one.
+   * Enlarges an active volume to at least `sizeBytes`, also while a guest has it open. It never shrinks one. A file system has no quota after a
+   * take-over or a restore, until this is called.
    * Errors: `DataMissing`, `VolumeIsReplica`, `InvalidSize`.
    * @returns whether it grew
    */
@@ -123,7 +138,7 @@ export interface StorageDriver {
    * Looks at a volume that other software made, before `activate` adopts it. Changes nothing. Absent: the storage adopts none.
    * Errors: `DataMissing`, `NameTaken`.
    */
-  examine?(id: VolumeId): Promise<ExistingDisk>;
+  examine?(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk>;
 
   /**
    * Changes the owner of a volume to the Guest object with the uid `to`, if its present owner is one of `from`.

@@ -6,6 +6,8 @@ export interface ActiveVolume {
   readonly path: string;
   /** Whether to open it with O_DIRECT. */
   readonly direct: boolean;
+  /** `path` is its top folder. Only root can reach it, and it may be mounted nosuid and nodev. */
+  readonly isFileSystem?: true;
 }
 
 /**

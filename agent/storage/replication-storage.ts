@@ -27,10 +27,14 @@ export interface Step {
 export interface StreamOf {
   readonly from?: string;
   readonly to: string;
+  /** The version gets this name, not the one in the stream. At another site, the guest has another vmid. */
+  readonly name?: string;
   /** It is the rest of the volume's `partial`. Without this, the `partial` is dropped. */
   readonly resumes?: true;
   /** Versions that others made of a copy after `from` are removed first, if they are known to equal it. */
   readonly removesEmpty?: true;
+  /** The volume is a file system, and may have links and devices. The receiver says so, never the source. */
+  readonly isFileSystem?: true;
 }
 
 /** What a volume must record after a stream has arrived. */
@@ -153,6 +157,9 @@ export interface ReplicationStorage {
    * holds.
    */
   remove(id: VolumeId, job: JobId): Promise<void>;
+
+  /** The room that a volume takes with all its versions, and with a stream that was cut. Absent: it takes no mirrors. */
+  usedBytes?(id: VolumeId): Promise<number>;
 
   /** How far the stream of a resume token has come. Equal for two tokens if no progress lies between them. Absent: the token itself says so. */
   positionOf?(token: string): string;

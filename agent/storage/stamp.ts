@@ -10,6 +10,8 @@ export interface Stamp {
   readonly final?: true;
   /** They have all that the guest wrote until this time. With sequence 0, it is the start of the run. */
   readonly dataTime: string;
+  /** Of a mirror's snapshot: `GuestMirror.status.epoch` at the site that made it. */
+  readonly epoch?: number;
 }
 
 /** Placement puts the run and the sequence into one safe integer. */
@@ -48,10 +50,11 @@ export function nextStamp(
 
 /** The stamp in a value from a disk or from another node. Undefined if it is none. */
 export function asStamp(value: unknown): Stamp | undefined {
-  const { run, sequence, final, dataTime } = (value ?? {}) as Record<string, unknown>;
+  const { run, sequence, final, dataTime, epoch } = (value ?? {}) as Record<string, unknown>;
   const time = typeof dataTime === "string" && /^\d{4}-/.test(dataTime) ? Date.parse(dataTime) : Number.NaN;
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
-  return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time) };
+  const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && { epoch };
+  return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time), ...ofMirror };
 }
 
 function isWithin(value: unknown, least: number, most: number): value is number {

@@ -1,4 +1,4 @@
-import { dirname } from "node:path";
+import { dirname, relative } from "node:path";
 import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
@@ -47,15 +47,51 @@ export class BtrfsCli {
   /** Removes a subvolume, or a folder with all subvolumes in it. It is no error if nothing is there. */
   async destroy(path: string): Promise<void> {
     if (!(await this.host.folders.isThere(path))) return;
-    const subvolumes = await this.subvolumesIn(path);
-    if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
+    const remove = async (reach: "Outermost" | "All") => {
+      const subvolumes = await this.#subvolumesIn(path, reach);
+      if (subvolumes.length > 0) await this.#run("btrfs", "subvolume", "delete", ...subvolumes);
+    };
+    // Looking into each takes long in a file system with many files, and one is seldom inside another.
+    await remove("Outermost").catch(() => remove("All"));
     await this.host.folders.remove(path);
   }
 
   /** With the path itself if it is one, the innermost first. */
-  async subvolumesIn(path: string): Promise<string[]> {
-    const found = await this.#run("find", path, "-depth", "-type", "d", "-inum", SUBVOLUME_INODE, "-print0");
-    return found.split("\0").filter(Boolean);
+  async #subvolumesIn(path: string, reach: "Outermost" | "All"): Promise<string[]> {
+    const tests = ["-type", "d", "-inum", SUBVOLUME_INODE];
+    const search = reach === "All" ? ["-depth", ...tests] : [...tests, "-prune"];
+    return (await this.#run("find", path, ...search, "-print0")).split("\0").filter(Boolean);
+  }
+
+  /** What a snapshot of the path would lack: a subvolume in it, or the path itself if it is none. */
+  async strangerIn(path: string): Promise<string | undefined> {
+    if ((await this.#subvolumesIn(path, "Outermost"))[0] !== path) return path;
+    if ((await this.#run("btrfs", "subvolume", "list", "-o", path)).trim() === "") return undefined;
+    return (await this.#subvolumesIn(path, "All")).find((found) => found !== path);
+  }
+
+  /** Limits what a subvolume refers to, unless it has a higher limit. @returns whether it had a lower one */
+  async raiseQuota(path: string, bytes: number): Promise<boolean> {
+    // This is for the whole file system, and does nothing if they are on.
+    await this.#run("btrfs", "quota", "enable", path);
+    const shown = await this.#run("btrfs", "qgroup", "show", "-rf", "--raw", path);
+    const limit = Number(/^0\/\d+\s+\d+\s+\d+\s+(\d+)/m.exec(shown)?.[1] ?? 0);
+    if (limit >= bytes) return false;
+    await this.#run("btrfs", "qgroup", "limit", String(bytes), path);
+    return limit > 0;
+  }
+
+  /** A snapshot inherits the limit of its subvolume. Exit status 1: this file system has no quotas yet. */
+  async liftQuota(path: string): Promise<void> {
+    await this.host.run("btrfs", ["qgroup", "limit", "none", path], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
+  }
+
+  /** Where the file system of the path is mounted, and the rest of the path. */
+  async mountOf(path: string): Promise<{ mountpoint: string; below: string }> {
+    const real = (await this.#run("realpath", "-e", "--", path)).trimEnd();
+    const listed = JSON.parse(await this.#run("findmnt", "--json", "-o", "TARGET", "--target", real));
+    const mountpoint = (listed as { filesystems: { target: string }[] }).filesystems[0]?.target ?? "/";
+    return { mountpoint, below: relative(mountpoint, real) };
   }
 
   /**
@@ -66,6 +102,14 @@ export class BtrfsCli {
     if ((await this.show(snapshot)).receivedUuid !== undefined) return;
     await this.#run("btrfs", "send", "-p", snapshot, "-f", `${folder}/nothing`, snapshot);
     await this.#run("btrfs", "receive", "-f", `${folder}/nothing`, folder);
+  }
+
+  /** Of all files below the path. Blocks that they share count once. */
+  async usedBytes(path: string): Promise<number> {
+    const text = await this.#run("btrfs", "filesystem", "du", "-s", "--raw", path);
+    const [, exclusive, shared] = /^ *\d+ +(\d+) +(\d+) /m.exec(text) ?? [];
+    if (shared === undefined) throw new QuorateError("StorageFailed", `btrfs filesystem du ${path} names no size`);
+    return Number(exclusive) + Number(shared);
   }
 
   async show(path: string): Promise<Subvolume> {
@@ -86,8 +130,21 @@ export class BtrfsCli {
    * Bytes that were written to a subvolume after a snapshot of it: 0 only if it has the same content, Infinity if the changes are too many to count.
    * Times of files would not tell: after a power cut they may be older than the data.
    * @param scratch a folder that is removed before and after
+   * @param isReadOnly `path` is a snapshot
    */
-  async writtenBytes(path: string, snapshot: string, scratch: string, isReadOnly = false): Promise<number> {
+  async writtenBytes(
+    path: string,
+    snapshot: string,
+    scratch: string,
+    { isReadOnly = false, isFileSystem = false }: { isReadOnly?: boolean; isFileSystem?: boolean | undefined } = {},
+  ): Promise<number> {
+    // The host sets the owner and mode of a disk. In a file system they are data, and so are times, except that reading `live` changes them.
+    const ignored = [
+      "",
+      "snapshot",
+      ...(isFileSystem && isReadOnly ? [] : ["utimes"]),
+      ...(isFileSystem ? [] : ["chown", "chmod"]),
+    ];
     await this.destroy(scratch);
     try {
       await (isReadOnly ? this.host.folders.make(scratch, 0o700) : this.snapshot(path, `${scratch}/now`));
@@ -96,8 +153,8 @@ export class BtrfsCli {
       const changes = await this.#run("btrfs", "receive", "--dump", "-f", `${scratch}/changes`);
       return changes
         .split("\n")
-        .filter((line) => !/^((snapshot|utimes|chown|chmod) |$)/.test(line))
-        .reduce((sum, line) => sum + Number(/ len=(\d+)/.exec(line)?.[1] ?? 1), 0);
+        .filter((line) => !ignored.includes(line.split(" ", 1)[0] ?? ""))
+        .reduce((sum, line) => sum + (Number(/ len=(\d+)/.exec(line)?.[1]) || 1), 0);
     } catch (error) {
       if (classify(error).reason === "CommandOutputTooLarge") return Infinity;
       throw error;

@@ -8,6 +8,7 @@
  *       versions/NAME/     the versions in between
  */
 import { DISK_FILE, fileSize, replaceDiskFile } from "../disk-file.ts";
+import { copyDifferences } from "../file-system.ts";
 import {
   branchName,
   checkedBranch,
@@ -20,6 +21,7 @@ import type { VolumeId } from "../names.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import {
   BtrfsVolume,
+  contentOf,
   destroyAside,
   holdsForeignData,
   STAGING,
@@ -27,7 +29,7 @@ import {
   type VolumeRecord,
 } from "./btrfs-volume.ts";
 
-type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes">;
+type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes"> & { readonly isFileSystem?: true | undefined };
 
 export class BtrfsKept implements KeptBranches {
   readonly #btrfs: BtrfsCli;
@@ -41,7 +43,7 @@ export class BtrfsKept implements KeptBranches {
   /** Keeps all that the volume has after `base`, and changes nothing of it. @returns the folder, which is on the disk by then */
   async make(
     volume: BtrfsVolume,
-    { guest, replicaOf, versions }: VolumeRecord,
+    { guest, replicaOf, versions, isFileSystem }: VolumeRecord,
     base: StoredVersion | undefined,
     wallMs: number,
     cause: KeptBranch["cause"] = replicaOf === undefined ? "NodeLost" : "NewerCopy",
@@ -56,9 +58,13 @@ export class BtrfsKept implements KeptBranches {
     if (base !== undefined) await btrfs.snapshot(volume.version(base.name), `${staged}/base`);
     for (const { name, order } of versions)
       if (order > (base?.order ?? 0)) await btrfs.snapshot(volume.version(name), `${staged}/versions/${name}`);
-    const written = base && (await btrfs.writtenBytes(`${staged}/last`, `${staged}/base`, volume.staging("compare")));
-    const whole = (await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0;
-    const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole) };
+    const written =
+      base &&
+      (await btrfs.writtenBytes(`${staged}/last`, `${staged}/base`, volume.staging("compare"), { isFileSystem }));
+    const whole = isFileSystem
+      ? await btrfs.usedBytes(`${staged}/last`)
+      : ((await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0);
+    const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole), isFileSystem };
     await btrfs.host.writeFileAtomic(`${staged}/branch.json`, `${JSON.stringify(record)}\n`, { mode: 0o600 });
     let keptAt = wallMs;
     while (await btrfs.host.folders.isThere(this.#of(branchName(volume.id, keptAt)))) keptAt += 1000;
@@ -93,7 +99,12 @@ export class BtrfsKept implements KeptBranches {
     const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
     const record = await volume.require();
     await this.make(volume, record, record.versions.at(-1), wallMs, "Replaced");
-    await replaceDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, source);
+    if (!record.isFileSystem) return replaceDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, source);
+    await volume.replaceLive(async (path) => {
+      await this.#btrfs.snapshot(volume.live, path, "Writable");
+      await this.#btrfs.liftQuota(path);
+      await copyDifferences(this.#btrfs.host, source, path);
+    });
   }
 
   async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
@@ -107,7 +118,11 @@ export class BtrfsKept implements KeptBranches {
   }
 
   async open(name: string): Promise<OpenBranch> {
-    const [path, basePath] = [`${this.#of(name)}/last/${DISK_FILE}`, `${this.#of(name)}/base/${DISK_FILE}`];
+    const folder = this.#of(name);
+    const record = JSON.parse(
+      String((await this.#btrfs.host.readFile(`${folder}/branch.json`)) ?? "{}"),
+    ) as BranchRecord;
+    const [path, basePath] = [contentOf(`${folder}/last`, record), contentOf(`${folder}/base`, record)];
     return (await this.#btrfs.host.folders.isThere(basePath)) ? { path, basePath } : { path };
   }
 

@@ -1,9 +1,10 @@
 import { QuorateError } from "../../../lib/errors.ts";
+import { MOUNTS } from "../file-system.ts";
 import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
-import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
+import type { Arrival, Command, Receiving, StreamOf } from "../replication-storage.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import { StreamCheck } from "./btrfs-stream.ts";
-import { BtrfsVolume, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
+import { BtrfsVolume, requireKind, type VolumeRecord, volumesIn, withMarks, withVersion } from "./btrfs-volume.ts";
 
 /**
  * Receives one stream. A broken receive leaves a writable half under the snapshot's name. So every stream arrives in a staging folder, which the
@@ -21,22 +22,26 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
   const inbox = `${staging}/stream`;
   await btrfs.destroy(staging);
   await folders.make(inbox, 0o700);
-  const base = (await volume.read())?.versions.at(-1);
+  const present = await volume.read();
+  if (present !== undefined) requireKind(volume, present, stream.isFileSystem);
+  const base = present?.versions.at(-1);
+  // The source may have grown.
+  if (base !== undefined && stream.isFileSystem) await btrfs.liftQuota(volume.version(base.name));
   if (base !== undefined) await btrfs.makeCloneable(volume.version(base.name), staging);
   const checked = new StreamCheck(id, stream);
 
   const commit = async ({ job, guest, marks = [], stamp }: Arrival) => {
     const says = { replicaOf: checkedJob(job, id.vmid), ...(guest === undefined ? {} : { guest: checkedUid(guest) }) };
-    const { name } = checked;
-    await requireWhole(btrfs, inbox, name, to);
+    const { name = checked.name } = stream;
+    await requireWhole(btrfs, inbox, checked.name, stream);
     const into = from === undefined ? new BtrfsVolume(btrfs, storage, id, `${staging}/volume`) : volume;
-    if (into !== volume) await into.make(undefined);
+    if (into !== volume) await into.make(undefined, stream.isFileSystem);
     await into.change(async (record) => {
       if (from !== undefined) await requireEndsWith(btrfs, volume, record, from);
       if (record.versions.some((version) => version.name === name))
         throw new QuorateError("NameTaken", `${volume.version(name)} exists already`);
       // A read-only subvolume cannot be moved to another folder. Its snapshot has the same received UUID, and is on the disk with all its data.
-      await btrfs.snapshot(`${inbox}/${name}`, into.version(name));
+      await btrfs.snapshot(`${inbox}/${checked.name}`, into.version(name));
       return withMarks(
         id,
         withVersion({ ...record, ...says }, { id: to, name, heldBy: [checkedMaker(id, name)], stamp }),
@@ -50,13 +55,31 @@ export async function receive(btrfs: BtrfsCli, storage: string, id: VolumeId, st
     await btrfs.destroy(staging);
   };
   return {
-    command: { command: "btrfs", args: ["receive", "--chroot", "-e", inbox] },
+    command: stream.isFileSystem
+      ? await confinedReceive(btrfs, inbox)
+      : { command: "btrfs", args: ["receive", "--chroot", "-e", inbox] },
     headBytes: 0,
     check: (head) => checked.take(head),
     checkMore: (piece) => checked.take(piece),
     commit,
     discard: () => btrfs.destroy(staging),
   };
+}
+
+const CONFINED = `mount --bind -o nodev,nosuid,nosymfollow -- "$1" "$2"
+findmnt --options nosymfollow --mountpoint "$2" >/dev/null || { echo "mount lacks the option nosymfollow of Linux 5.10" >&2; exit 1; }
+exec btrfs receive --chroot -e "$2/$3"`;
+
+/**
+ * A file system has devices and links, and a stream could write to a device, or clone through a link from another guest's volume. So the command gets a
+ * mount of its own, on which the kernel allows neither.
+ */
+async function confinedReceive(btrfs: BtrfsCli, inbox: string): Promise<Command> {
+  const { mountpoint, below } = await btrfs.mountOf(inbox);
+  const place = `${MOUNTS}/.receive`;
+  await btrfs.host.folders.make(place, 0o700);
+  const script = ["sh", "-ec", CONFINED, "sh", mountpoint, place, below];
+  return { command: "unshare", args: ["--mount", "--propagation", "slave", "--", ...script] };
 }
 
 /** Btrfs takes a difference to any snapshot. But what the volume has after the base would be lost. */
@@ -70,7 +93,7 @@ export async function requireEndsWith(
   if (newest?.id !== base)
     throw new QuorateError("Diverged", `the newest snapshot of ${volume.path} is not the base of this difference`);
   if ((await volume.liveToGiveUp()) === undefined || record.replicaOf !== undefined) return;
-  if ((await btrfs.writtenBytes(volume.live, volume.version(newest.name), volume.staging("compare"))) > 0)
+  if ((await btrfs.writtenBytes(volume.live, volume.version(newest.name), volume.staging("compare"), record)) > 0)
     throw new QuorateError(
       "TargetModified",
       `${volume.live} was written to after ${newest.name}; nothing of it is overwritten`,
@@ -86,9 +109,14 @@ async function requireUnknown(btrfs: BtrfsCli, storage: string, uuid: string): P
     throw new QuorateError("StreamRefused", `the source announced snapshot ${uuid}, which ${owner.path} has already`);
 }
 
-async function requireWhole(btrfs: BtrfsCli, inbox: string, name: string, uuid: string): Promise<void> {
+async function requireWhole(
+  btrfs: BtrfsCli,
+  inbox: string,
+  name: string,
+  { to: uuid, isFileSystem }: StreamOf,
+): Promise<void> {
   const isAlone = (await btrfs.host.folders.list(inbox)).join("/") === name;
-  if (!isAlone || !(await btrfs.holdsPlainDisk(`${inbox}/${name}`)))
+  if (!isAlone || !(isFileSystem || (await btrfs.holdsPlainDisk(`${inbox}/${name}`))))
     throw new QuorateError("StreamRefused", `the source sent more than ${name}, no disk, or links or devices with it`);
   const { receivedUuid, isReadOnly } = await btrfs.show(`${inbox}/${name}`);
   if (receivedUuid !== uuid || !isReadOnly)

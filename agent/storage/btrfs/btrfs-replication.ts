@@ -70,7 +70,8 @@ export class BtrfsReplication implements ReplicationStorage {
   async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {
     const volume = this.#volume(id);
     const [from, to] = [volume.version(earlier.name), volume.version(later.name)];
-    return (await this.#btrfs.writtenBytes(to, from, volume.staging("compare"), true)) === 0;
+    const how = { isReadOnly: true, isFileSystem: (await volume.read())?.isFileSystem };
+    return (await this.#btrfs.writtenBytes(to, from, volume.staging("compare"), how)) === 0;
   }
 
   becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
@@ -177,6 +178,11 @@ export class BtrfsReplication implements ReplicationStorage {
     // Refuses a disk that the record does not know.
     await volume.change((same) => same);
     await volume.destroy();
+  }
+
+  async usedBytes(id: VolumeId): Promise<number> {
+    const { path } = this.#volume(id);
+    return (await this.#btrfs.host.folders.isThere(path)) ? this.#btrfs.usedBytes(path) : 0;
   }
 
   failure(error: QuorateError): QuorateError {

@@ -6,7 +6,7 @@ import { checkedLabel, checkedUid, type VolumeId, volumeName } from "../names.ts
 import type { RestoreOrder, SnapshotAccess } from "../snapshot-access.ts";
 import type { BtrfsCli } from "./btrfs-cli.ts";
 import type { BtrfsKept } from "./btrfs-kept.ts";
-import { BtrfsVolume, STAGING } from "./btrfs-volume.ts";
+import { BtrfsVolume, contentOf, STAGING } from "./btrfs-volume.ts";
 
 /** A version is read through a snapshot of it, which outlasts the version. */
 export class BtrfsSnapshots implements SnapshotAccess {
@@ -23,26 +23,28 @@ export class BtrfsSnapshots implements SnapshotAccess {
   async open(id: VolumeId, version: string, user: string): Promise<string> {
     const view = this.#viewOf(id, user);
     await this.#clone(id, version, view);
-    return `${view}/${DISK_FILE}`;
+    return contentOf(view, await this.#volume(id).require());
   }
 
   async close(id: VolumeId, user: string): Promise<void> {
     await this.#btrfs.destroy(this.#viewOf(id, user));
   }
 
-  /** In place: most of a new file would be sent again, even if it shares its blocks with the version. */
+  /** A disk is changed in place: most of a new file would be sent again, even if it shares its blocks with the version. */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
     const record = await volume.require();
     if (!(await host.folders.isThere(`${this.#path}/${branchName(id, keptAt)}`)))
       await this.#kept.make(volume, record, record.versions.at(-1), keptAt, "Replaced");
+    if (record.isFileSystem) return volume.replaceLive((path) => this.#clone(id, version, path));
     await writeDifferences(host, `${volume.version(version)}/${DISK_FILE}`, disk, signal);
   }
 
   async link(to: VolumeId, guest: string, id: VolumeId, version: string): Promise<void> {
     const volume = this.#volume(to);
-    if ((await volume.read()) === undefined) await volume.make(checkedUid(guest));
+    if ((await volume.read()) === undefined)
+      await volume.make(checkedUid(guest), (await this.#volume(id).read())?.isFileSystem);
     if ((await volume.require()).guest === guest) await this.#clone(id, version, volume.live);
   }
 

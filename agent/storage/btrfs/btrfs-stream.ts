@@ -3,7 +3,7 @@
  * clones from any file of the file system. Source of the numbers: "Send stream format" in the documentation of btrfs, version 1.
  */
 import { QuorateError } from "../../../lib/errors.ts";
-import { makerOf, timeInName, type VolumeId } from "../names.ts";
+import { makerOf, snapshotJob, timeInName, type VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
 
 const MAGIC = Buffer.from("btrfs-stream\0\x01\0\0\0");
@@ -13,6 +13,8 @@ const LONGEST_COMMAND = 65_536;
 const [SUBVOL, SNAPSHOT, CLONE] = [1, 2, 16];
 /** What stays among the plain files and folders of the new subvolume: mkfile, mkdir, rename to write, truncate to end. */
 const HARMLESS = new Set([3, 4, 9, 10, 11, 12, 13, 14, 15, 17, 18, 19, 20, 21]);
+/** mknod, mkfifo, mksock, symlink. They are harmless only where no device can be opened and no link is followed. */
+const SPECIAL_FILES = new Set([5, 6, 7, 8]);
 const [UUID, PATH, CLONE_UUID, CLONE_PATH] = [1, 15, 20, 22];
 
 type Attributes = ReadonlyMap<number, Buffer>;
@@ -59,7 +61,7 @@ export class StreamCheck {
     if (bytes > LONGEST_COMMAND) throw refused(`a command of ${bytes} bytes`);
     if (this.#name === "") this.#next = { bytes, read: (part) => this.#begin(type, attributesIn(part)) };
     else if (type === CLONE) this.#next = { bytes, read: (part) => this.#clone(attributesIn(part)) };
-    else if (HARMLESS.has(type)) this.#next = { bytes };
+    else if (HARMLESS.has(type) || (this.#stream.isFileSystem && SPECIAL_FILES.has(type))) this.#next = { bytes };
     else throw refused(`a link, a device or a second subvolume (command ${type})`);
   }
 
@@ -69,7 +71,8 @@ export class StreamCheck {
     if (!isKind || !isUuid(attributes.get(UUID), to) || !isUuid(attributes.get(CLONE_UUID), from))
       throw refused(`another snapshot or base than that of ${to}`);
     const name = attributes.get(PATH)?.toString() ?? "";
-    if (makerOf(this.#id, name) === undefined || Number.isNaN(timeInName(name)))
+    const { name: stored = name } = this.#stream;
+    if (snapshotJob(name) === undefined || makerOf(this.#id, stored) === undefined || Number.isNaN(timeInName(name)))
       throw refused(`a snapshot named ${JSON.stringify(name)}`);
     this.#name = name;
   }
@@ -77,7 +80,7 @@ export class StreamCheck {
   #clone(attributes: Attributes): void {
     const { to, from = to } = this.#stream;
     const isOwn = [from, to].some((uuid) => isUuid(attributes.get(CLONE_UUID), uuid));
-    if (!isOwn || attributes.get(CLONE_PATH)?.includes("..") !== false)
+    if (!isOwn || attributes.get(CLONE_PATH)?.toString("latin1").split(/[/\0]/).includes("..") !== false)
       throw refused("a clone of data outside of the volume");
   }
 }

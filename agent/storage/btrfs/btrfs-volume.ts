@@ -3,7 +3,8 @@
  *
  *     vm-100-root/
  *       volume.json        whose it is, and its versions with their holds and marks
- *       live/disk.raw      a subvolume. A copy has none
+ *       live/disk.raw      a subvolume. A copy has none. A file system is `live` itself
+ *       next/              a subvolume that is about to become `live`, of a file system
  *       incoming/disk.raw  a subvolume of a copy, while a live migration writes to it
  *       versions/NAME/     read-only snapshots
  *
@@ -15,6 +16,7 @@ import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { Turns } from "../../turns.ts";
+import { DISK_FILE } from "../disk-file.ts";
 import type { VolumeState } from "../driver.ts";
 import { marked } from "../guarantee.ts";
 import { checkedMaker, type JobId, makerOf, timeInName, type VolumeId, volumeName, volumeOf } from "../names.ts";
@@ -29,7 +31,8 @@ export interface StoredVersion extends Pick<Version, "id" | "name" | "order" | "
 }
 
 /** The content of `volume.json`. */
-export interface VolumeRecord extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp"> {
+export interface VolumeRecord
+  extends Pick<VolumeState, "guest" | "replicaOf" | "tookOverAt" | "stamp" | "isFileSystem"> {
   readonly incarnation: string;
   /** The UUID of the `live` that was given up when the volume became a copy. Its data are in a version or in a kept branch. */
   readonly endedLive?: string | undefined;
@@ -66,7 +69,7 @@ export class BtrfsVolume {
     return `${this.path}/versions/${name}`;
   }
 
-  staging(purpose: "receive" | "compare" | "keep" | "remove"): string {
+  staging(purpose: "receive" | "compare" | "keep" | "fill" | "remove"): string {
     return `${this.#storage}/${STAGING}/${volumeName(this.id)}.${purpose}`;
   }
 
@@ -96,9 +99,33 @@ export class BtrfsVolume {
   }
 
   /** Makes the volume, without a disk and versions. */
-  async make(guest: string | undefined): Promise<void> {
+  async make(guest: string | undefined, isFileSystem = false): Promise<void> {
     await this.#btrfs.host.folders.make(this.path, 0o700);
-    await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...(guest === undefined ? {} : { guest }) });
+    const says = { ...(guest !== undefined && { guest }), ...(isFileSystem && { isFileSystem }) };
+    await this.#write({ incarnation: randomUUID(), next: 1, versions: [], ...says });
+  }
+
+  /** Gives a file system a new `live`, at once or not at all. @param make makes a subvolume at this path */
+  async replaceLive(make: (path: string) => Promise<void>): Promise<void> {
+    const [btrfs, staged] = [this.#btrfs, this.staging("fill")];
+    await btrfs.destroy(staged);
+    await btrfs.host.folders.make(staged, 0o700);
+    try {
+      await make(`${staged}/next`);
+      await btrfs.host.folders.rename(`${staged}/next`, `${this.path}/next`);
+    } finally {
+      await btrfs.destroy(staged);
+    }
+    await this.change((same) => same);
+  }
+
+  /** Each change begins with it, so an interrupted `replaceLive` is completed. */
+  async #finishReplace(): Promise<void> {
+    const [btrfs, next] = [this.#btrfs, `${this.path}/next`];
+    if (!(await btrfs.host.folders.isThere(next))) return;
+    await btrfs.destroy(this.live);
+    await btrfs.host.folders.rename(next, this.live);
+    await btrfs.sync(this.path);
   }
 
   /** Replaces the record. Changes of one volume wait for each other. @throws QuorateError DataMissing */
@@ -120,12 +147,9 @@ export class BtrfsVolume {
   /** The UUID of `live`, if there is one. @throws QuorateError UnexpectedChildren: a snapshot would not hold all of it */
   async liveToGiveUp(): Promise<string | undefined> {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
-    const [first] = await this.#btrfs.subvolumesIn(this.live);
-    if (first === this.live) return (await this.#btrfs.show(this.live)).uuid;
-    throw new QuorateError(
-      "UnexpectedChildren",
-      `${first ?? this.live} is no subvolume of Quorate's; move it out of ${this.path}`,
-    );
+    const first = await this.#btrfs.strangerIn(this.live);
+    if (first === undefined) return (await this.#btrfs.show(this.live)).uuid;
+    throw new QuorateError("UnexpectedChildren", `${first} is no subvolume of Quorate's; move it out of ${this.path}`);
   }
 
   /** Removes the volume with all that is in it. It loses its name first, so that nobody finds half of it. */
@@ -139,6 +163,7 @@ export class BtrfsVolume {
 
   async #sweep(record: VolumeRecord): Promise<void> {
     const { versions, replicaOf } = record;
+    if (record.isFileSystem) await this.#finishReplace();
     if (replicaOf !== undefined) await this.#removeLive(record);
     const named = new Set(versions.map(({ name }) => name));
     for (const name of await this.#btrfs.host.folders.list(`${this.path}/versions`))
@@ -146,15 +171,29 @@ export class BtrfsVolume {
   }
 
   /** The record alone is no reason to destroy a disk: it may come from a backup. An interrupted `activate` leaves one that nobody wrote to. */
-  async #removeLive({ versions, endedLive }: VolumeRecord): Promise<void> {
+  async #removeLive({ versions, endedLive, isFileSystem }: VolumeRecord): Promise<void> {
     const uuid = await this.liveToGiveUp();
     if (uuid === undefined) return;
     const written = () =>
-      this.#btrfs.writtenBytes(this.live, this.version(versions.at(-1)?.name ?? ""), this.staging("compare"));
+      this.#btrfs.writtenBytes(this.live, this.version(versions.at(-1)?.name ?? ""), this.staging("compare"), {
+        isFileSystem,
+      });
     if (uuid === endedLive || (await written()) === 0) return this.#btrfs.destroy(this.live);
     const message = `${this.recordFile} describes a copy, but ${this.live} has newer data, so nothing is changed. If the guest is to go on with them, take replicaOf out of that file; else move them away`;
     throw new QuorateError("StorageFailed", message);
   }
+}
+
+/** What a guest or a reader gets of a subvolume of this volume. */
+export function contentOf(subvolume: string, { isFileSystem }: { readonly isFileSystem?: true | undefined }): string {
+  return isFileSystem ? subvolume : `${subvolume}/${DISK_FILE}`;
+}
+
+/** @throws QuorateError NameTaken */
+export function requireKind({ path }: BtrfsVolume, record: VolumeRecord, isFileSystem = false): void {
+  if ((record.isFileSystem === true) === isFileSystem) return;
+  const [is, wanted] = isFileSystem ? ["disk", "file system"] : ["file system", "disk"];
+  throw new QuorateError("NameTaken", `${path} is a ${is}, and its guest needs a ${wanted}; rename the folder`);
 }
 
 export async function volumesIn(btrfs: BtrfsCli, storage: string): Promise<BtrfsVolume[]> {
@@ -172,7 +211,7 @@ export async function destroyAside(btrfs: BtrfsCli, folder: string, aside: strin
 
 /** Whether a person has put something into the folder of a volume or of a kept branch. */
 export async function holdsForeignData({ folders }: Host, id: VolumeId, folder: string): Promise<boolean> {
-  const isOurs = (name: string) => /^(live|incoming|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
+  const isOurs = (name: string) => /^(live|next|incoming|last|base|versions)$|^\.?(volume|branch)\.json/.test(name);
   const versions = await folders.list(`${folder}/versions`);
   return !(await folders.list(folder)).every(isOurs) || versions.some((name) => makerOf(id, name) === undefined);
 }

@@ -1,8 +1,9 @@
 import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable } from "../disk-file.ts";
-import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable, requireSize } from "../disk-file.ts";
+import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
+import { type FileSystem, fillFileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
@@ -12,7 +13,15 @@ import { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
 import { BtrfsSnapshots } from "./btrfs-snapshots.ts";
-import { BtrfsVolume, type VolumeRecord, versionsOf, volumesIn, withMarks } from "./btrfs-volume.ts";
+import {
+  BtrfsVolume,
+  contentOf,
+  requireKind,
+  type VolumeRecord,
+  versionsOf,
+  volumesIn,
+  withMarks,
+} from "./btrfs-volume.ts";
 
 /** Volumes on a btrfs. A copy has only read-only snapshots. `activate` makes a writable one of the newest. */
 export class BtrfsStorage implements StorageDriver {
@@ -36,10 +45,7 @@ export class BtrfsStorage implements StorageDriver {
     this.replication = new BtrfsReplication(this.#btrfs, this.#path, this.branches);
   }
 
-  async ensureVolume(
-    id: VolumeId,
-    options: { sizeBytes: number; image?: string; guest?: string },
-  ): Promise<{ path: string }> {
+  async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
     const record = await volume.read();
@@ -49,7 +55,20 @@ export class BtrfsStorage implements StorageDriver {
         "VolumeIsReplica",
         `${volume.path} is a copy of job ${record.replicaOf}; it is not a new volume`,
       );
-    if (record === undefined) await volume.make(options.guest);
+    const { fileSystem, sizeBytes, image } = options;
+    if (record === undefined) await volume.make(options.guest, fileSystem !== undefined);
+    else requireKind(volume, record, fileSystem !== undefined);
+    if (fileSystem !== undefined) {
+      requireSize(volume.path, sizeBytes);
+      await volume.change((same) => same);
+      if (!(await host.folders.isThere(volume.live)))
+        await volume.replaceLive(async (path) => {
+          await this.#btrfs.create(path);
+          await this.#btrfs.raiseQuota(path, sizeBytes);
+          await fillFileSystem(host, path, fileSystem, image);
+        });
+      return { path: volume.live };
+    }
     if (!(await host.folders.isThere(volume.live))) await this.#btrfs.create(volume.live);
     return { path: await ensureDiskFile(host, volume.live, options) };
   }
@@ -59,11 +78,12 @@ export class BtrfsStorage implements StorageDriver {
     requireOwner(volume, await volume.read(), guest);
   }
 
-  async activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
+  async activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume> {
     const { host } = this.#btrfs;
     const volume = this.#volume(id);
     await volume.change(async (record) => {
       requireOwner(volume, record, guest);
+      if (fileSystem !== undefined) requireKind(volume, record, true);
       const { replicaOf, ...own } = record;
       if (replicaOf === undefined) return record;
       const newest = record.versions.at(-1);
@@ -71,14 +91,17 @@ export class BtrfsStorage implements StorageDriver {
       await this.#btrfs.snapshot(volume.version(newest.name), volume.live, "Writable");
       return withMarks(id, { ...own, tookOverAt: newest.order }, marksOfTakeOver(versionsOf(id, record)));
     });
-    const path = `${volume.live}/${DISK_FILE}`;
+    const { isFileSystem } = await volume.require();
+    const path = contentOf(volume.live, { isFileSystem });
     if (!(await host.folders.isThere(path)))
       throw new QuorateError("DataMissing", `${volume.path} is there, but not ${path}`);
-    if (!(await isWritable(host, path)))
+    if (!(await isWritable(host, path, isFileSystem)))
       throw new QuorateError(
         "NotWritable",
         `${path} cannot be written; btrfs turns read-only after an error, see dmesg`,
       );
+    // The volume's folder stays closed to all but root, so nobody else gets to a device or a setuid program in it.
+    if (isFileSystem) return { path, direct: false, isFileSystem };
     // The machine's own user has to pass this folder. The record, the versions and the disk are closed to others by their own modes.
     await host.run("chmod", ["0711", "--", volume.path], { timeoutMs: 30_000 });
     // Before Linux 6.15, a buffer that changes during a direct write gets a wrong checksum.
@@ -87,13 +110,15 @@ export class BtrfsStorage implements StorageDriver {
 
   async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
     const volume = this.#volume(id);
-    const { replicaOf } = await volume.require();
+    const { replicaOf, isFileSystem } = await volume.require();
     if (replicaOf !== undefined)
       throw new QuorateError(
         "VolumeIsReplica",
         `${volume.path} is a copy of job ${replicaOf}; it grows with its source`,
       );
-    return growDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, sizeBytes);
+    if (!isFileSystem) return growDiskFile(this.#btrfs.host, `${volume.live}/${DISK_FILE}`, sizeBytes);
+    requireSize(volume.path, sizeBytes);
+    return this.#btrfs.raiseQuota(volume.live, sizeBytes);
   }
 
   /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */
@@ -101,7 +126,8 @@ export class BtrfsStorage implements StorageDriver {
 
   async destroy(id: VolumeId): Promise<void> {
     const volume = this.#volume(id);
-    for (const purpose of ["receive", "keep", "remove"] as const) await this.#btrfs.destroy(volume.staging(purpose));
+    for (const purpose of ["receive", "keep", "fill", "remove"] as const)
+      await this.#btrfs.destroy(volume.staging(purpose));
     if (await this.#btrfs.host.folders.isThere(volume.path)) await volume.destroy();
   }
 

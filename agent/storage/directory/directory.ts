@@ -10,7 +10,7 @@ import {
   growDiskFile,
   isWritable,
 } from "../disk-file.ts";
-import type { ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
@@ -40,10 +40,12 @@ export class DirectoryStorage implements StorageDriver {
     this.#path = checkedPath(config.name, config.path);
   }
 
-  async ensureVolume(
-    id: VolumeId,
-    options: { sizeBytes: number; image?: string; guest?: string },
-  ): Promise<{ path: string }> {
+  async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
+    if (options.fileSystem !== undefined)
+      throw new QuorateError(
+        "NotSupported",
+        `storage "${this.name}" is a Directory, and has no file systems with a quota; put volume "${id.volume}" on ZFS or btrfs`,
+      );
     const directory = this.#directory(id);
     await this.#requireRoot();
     const unsaid = (await this.#requireGuest(id, options.guest)) === undefined;

@@ -3,7 +3,6 @@ import type { VolumeState } from "../driver.ts";
 import { checkedUid, type JobId, type VolumeId } from "../names.ts";
 import type { VersionRef } from "../version.ts";
 import { asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, type ZfsCli } from "./zfs-cli.ts";
-import type { ZfsFormat } from "./zfs-formats.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { datasetOf, isKept, keptOf, STAGING, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
@@ -16,7 +15,7 @@ export class ZfsBranches {
   readonly #holds: ZfsHolds;
   readonly #staging: ZfsStaging;
   readonly #dataset: string;
-  readonly #format: ZfsFormat;
+  readonly #formatOf: ZfsParts["formatOf"];
   readonly #keys: ZfsParts["keys"];
 
   constructor(parts: ZfsParts) {
@@ -24,7 +23,7 @@ export class ZfsBranches {
     this.#holds = parts.holds;
     this.#staging = parts.staging;
     this.#dataset = parts.dataset;
-    this.#format = parts.format;
+    this.#formatOf = parts.formatOf;
     this.#keys = parts.keys;
   }
 
@@ -37,7 +36,7 @@ export class ZfsBranches {
     const base = requireVersion(dataset, state, to);
     if (state.encrypted) await this.#keys.load(await this.#zfs.own(dataset));
     const staged = await this.#staging.prepare(id);
-    const local = asOptions({ ...this.#format.atRest, [REPLICA_PROPERTY]: job });
+    const local = asOptions({ ...this.#formatOf(undefined, state.isFileSystem).atRest, [REPLICA_PROPERTY]: job });
     if (state.guest !== undefined) local.push("-o", `${GUEST_PROPERTY}=${checkedUid(state.guest)}`);
     await this.#zfs.change("clone", ...local, `${dataset}@${base.name}`, staged);
     // An administrator must be able to remove the old copy, so it must have none of our holds. They are released before it is set aside, because
@@ -60,7 +59,7 @@ export class ZfsBranches {
     const kept = keptOf(this.#dataset, id, wallMs);
     const dataset = datasetOf(this.#dataset, id);
     const own = await this.#zfs.own(dataset);
-    if (own !== undefined) await this.#format.close(dataset, own);
+    if (own !== undefined) await this.#formatOf(own).close(dataset, own);
     await dropPartial(this.#zfs, dataset, own);
     await this.#zfs.change("rename", dataset, kept);
     return kept;
@@ -104,7 +103,7 @@ export class ZfsBranches {
     const known = await this.#zfs.properties([dataset]);
     const own = known.get(dataset);
     if (own === undefined) return;
-    await this.#format.close(dataset, own);
+    await this.#formatOf(own).close(dataset, own);
     await dropPartial(this.#zfs, dataset, own);
     await this.#holds.releaseAll(snapshotsIn(known));
     await this.#zfs.change("destroy", "-r", dataset);

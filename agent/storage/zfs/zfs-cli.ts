@@ -21,6 +21,8 @@ export const NEWEST_ON_PROPERTY = "dev.quorate:newest-on";
 export const TOOK_OVER_PROPERTY = "dev.quorate:took-over-at";
 /** On a dataset or a snapshot: its `Stamp`, as JSON. */
 export const STAMP_PROPERTY = "dev.quorate:stamp";
+/** On a dataset: it is the file system of a container, and holds no disk. */
+export const FILE_SYSTEM_PROPERTY = "dev.quorate:file-system";
 
 /** On a kept branch: it was the guest's disk until a person put another branch in its place. */
 export const REPLACED_PROPERTY = "dev.quorate:replaced";
@@ -187,8 +189,8 @@ export class ZfsCli {
   }
 
   /** As `properties`, of these datasets or snapshots alone. That costs the same however many snapshots there are. */
-  propertiesOnlyOf(names: readonly string[]): Promise<Map<string, Properties>> {
-    return this.#get([], names, []);
+  propertiesOnlyOf(names: readonly string[], more: readonly string[] = []): Promise<Map<string, Properties>> {
+    return this.#get([], names, more);
   }
 
   /** Of one dataset. Undefined: there is none. */
@@ -210,6 +212,7 @@ export class ZfsCli {
       NEWEST_ON_PROPERTY,
       TOOK_OVER_PROPERTY,
       STAMP_PROPERTY,
+      FILE_SYSTEM_PROPERTY,
       AUTO_SNAPSHOT_PROPERTY,
       ...more,
       ...(openZfs ? ["volmode,receive_resume_token,encryptionroot,keystatus,written,encryption"] : []),

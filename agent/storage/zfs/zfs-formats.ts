@@ -11,6 +11,8 @@ export const ZVOL_BLOCK_BYTES = 16_384;
 
 export interface ZfsFormat {
   readonly type: "filesystem" | "volume";
+  /** The dataset holds no disk, but is the volume itself. */
+  readonly isFileSystem?: true;
   /** Of a dataset that nobody is to touch. Even reading could change it, and a receive refuses a target that changed. */
   readonly atRest: Settings;
   /** Of the disk of a guest that runs here. */

@@ -4,33 +4,41 @@ import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import { Turns } from "../../turns.ts";
 import { askAboutFile, ensureDiskFile, requireFit } from "../disk-file.ts";
+import type { NewVolume } from "../driver.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, type Settings } from "./zfs-cli.ts";
+import { makeFileSystem } from "./zfs-file-system.ts";
 import { fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 
 /** It is taken last, so an image that has it is whole. */
 const SNAPSHOT = "whole";
+const NO_AUTO_SNAPSHOTS = asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" });
 
 /** By storage: no image is removed between its making and its first clone. */
 const turns = new Turns();
 
-/** Makes the dataset as a clone of the image, which is a raw file of the host. Its disk has the size of the image. */
+/** Makes the dataset as a clone of the image, which is a file of the host. A disk has the size of the image. */
 export async function cloneImage(
   parts: ZfsParts,
   dataset: string,
-  { image, sizeBytes }: { image: string; sizeBytes: number },
+  { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },
   marks: Settings,
 ): Promise<void> {
-  const { host, zfs, format } = parts;
-  await requireFit(host, dataset, sizeBytes, image);
+  const { host, zfs } = parts;
+  const format = parts.formatOf(undefined, fileSystem !== undefined);
+  if (fileSystem === undefined) await requireFit(host, dataset, sizeBytes, image);
   // A file in the host's image folder may be replaced under its name.
   const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
-  const key = createHash("sha256").update(`${image} ${identity}`).digest("hex").slice(0, 16);
+  // An archive is unpacked with one id map, and is known to fit one quota.
+  const shape = fileSystem === undefined ? "" : JSON.stringify([fileSystem.idMap, sizeBytes]);
+  const key = createHash("sha256").update(`${image} ${identity}${shape}`).digest("hex").slice(0, 16);
   const base = `${parts.dataset}/image-${key}`;
   await turns.run(parts.dataset, async () => {
     if ((await zfs.own(`${base}@${SNAPSHOT}`)) === undefined) {
       await removeUnused(parts);
-      await makeImage(parts, base, image, Number.parseInt(identity, 10));
+      if (fileSystem === undefined) await makeImage(parts, base, image, Number.parseInt(identity, 10));
+      else await makeFileSystem(parts, base, { image, sizeBytes, fileSystem }, NO_AUTO_SNAPSHOTS);
+      await zfs.change("snapshot", `${base}@${SNAPSHOT}`);
     }
     await zfs.change(
       "clone",
@@ -50,13 +58,12 @@ async function makeImage({ host, zfs, format }: ZfsParts, base: string, image: s
   const upTo = (block: number) => Math.max(1, Math.ceil(bytes / block)) * block;
   const isZvol = format.type === "volume";
   const shape = isZvol ? ["-s", "-b", String(ZVOL_BLOCK_BYTES), "-V", String(upTo(ZVOL_BLOCK_BYTES))] : [];
-  await zfs.change("create", ...shape, ...asOptions({ [AUTO_SNAPSHOT_PROPERTY]: "false" }), base);
+  await zfs.change("create", ...shape, ...NO_AUTO_SNAPSHOTS, base);
   const own = async () => (await zfs.own(base)) ?? new Map();
   const path = await format.open(base, await own(), "Writable");
   if (isZvol) await fillZvol(host, base, image);
   else await ensureDiskFile(host, dirname(path), { sizeBytes: upTo(512), image });
   await format.close(base, await own());
-  await zfs.change("snapshot", `${base}@${SNAPSHOT}`);
 }
 
 /** Never -R, so ZFS itself refuses for an image that has a clone. */

@@ -1,5 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { replaceDiskFile } from "../disk-file.ts";
+import { copyDifferences } from "../file-system.ts";
 import {
   branchName,
   checkedBranch,
@@ -69,25 +70,32 @@ export class ZfsKept implements KeptBranches {
   }
 
   async replace(id: VolumeId, source: string, wallMs: number): Promise<void> {
-    const { host, format, staging } = this.#parts;
+    const { host, formatOf, staging } = this.#parts;
     const dataset = datasetOf(this.#dataset, id);
     const known = await this.#zfs.properties([dataset]);
     const { versions, guest, tookOverAt, stamp } = stateOf(id, dataset, known);
+    const format = formatOf(known.get(dataset));
     // No job has this id. So the next run after the end of the branch removes the snapshot.
     const snapshot = `${dataset}@${snapshotName(`${id.vmid}-0`, wallMs, new Set(versions.map(({ name }) => name)))}`;
     await this.#zfs.change("snapshot", snapshot);
-    if (format.type === "filesystem") {
+    if (format.type === "filesystem" && !format.isFileSystem) {
       await this.#clone(id, snapshot, wallMs, { ...ofGuest(guest), [REPLACED_PROPERTY]: "yes" });
       return replaceDiskFile(host, await format.open(dataset, known.get(dataset) ?? new Map(), "Writable"), source);
     }
-    // A device has no file to rename. So a clone is written, and takes the volume's place when it is complete.
+    // There is no single file to rename. So a clone is written, and takes the volume's place when it is complete.
     const staged = await staging.prepare(id);
     const history = {
       ...(tookOverAt !== undefined && { [TOOK_OVER_PROPERTY]: String(tookOverAt) }),
       ...stampSetting(stamp),
     };
     await this.#zfs.change("clone", ...asOptions({ ...format.inUse, ...ofGuest(guest), ...history }), snapshot, staged);
-    await copyZvol(this.#zfs, host, staged, source).catch(async (error: unknown) => {
+    const fill = async () => {
+      if (!format.isFileSystem) return copyZvol(this.#zfs, host, staged, source);
+      const own = async () => (await this.#zfs.own(staged)) ?? new Map();
+      await copyDifferences(host, source, await format.open(staged, await own(), "Writable"));
+      await format.close(staged, await own());
+    };
+    await fill().catch(async (error: unknown) => {
       await staging.discard(id);
       throw error;
     });
@@ -104,12 +112,8 @@ export class ZfsKept implements KeptBranches {
   }
 
   async #clone(id: VolumeId, snapshot: string, wallMs: number, marks: Settings): Promise<void> {
-    await this.#zfs.change(
-      "clone",
-      ...asOptions({ ...this.#parts.format.atRest, ...marks }),
-      snapshot,
-      keptOf(this.#dataset, id, wallMs),
-    );
+    const { atRest } = this.#parts.formatOf(await this.#zfs.own(datasetOf(this.#dataset, id)));
+    await this.#zfs.change("clone", ...asOptions({ ...atRest, ...marks }), snapshot, keptOf(this.#dataset, id, wallMs));
     // Userland ZFS mounts every new clone.
     await this.close(branchName(id, wallMs));
   }
@@ -122,14 +126,14 @@ export class ZfsKept implements KeptBranches {
     // A replaced disk equals its origin.
     if (origin === undefined || own === undefined || localOf(own, REPLACED_PROPERTY) !== undefined) return { path };
     if (!origins.has(this.#baseOf(name)))
-      await this.#zfs.change("clone", ...asOptions(this.#parts.format.atRest), origin, this.#baseOf(name));
+      await this.#zfs.change("clone", ...asOptions(this.#parts.formatOf(own).atRest), origin, this.#baseOf(name));
     return { path, basePath: await this.#mount(this.#baseOf(name)) };
   }
 
   async close(name: string): Promise<void> {
     const both = [this.#of(name), this.#baseOf(name)];
     const known = await this.#zfs.propertiesOnlyOf(both);
-    for (const [dataset, own] of known) await this.#parts.format.close(dataset, own);
+    for (const [dataset, own] of known) await this.#parts.formatOf(own).close(dataset, own);
     if (known.has(this.#baseOf(name))) await this.#zfs.change("destroy", "-r", this.#baseOf(name));
   }
 
@@ -151,7 +155,7 @@ export class ZfsKept implements KeptBranches {
     const own = known.get(dataset);
     if (own === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
     await this.#parts.keys.load(own);
-    return this.#parts.format.open(dataset, own, "ReadOnly");
+    return this.#parts.formatOf(own).open(dataset, own, "ReadOnly");
   }
 
   #of(name: string): string {

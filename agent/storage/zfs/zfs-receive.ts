@@ -1,8 +1,9 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
-import { checkedJob, checkedUid, type VolumeId } from "../names.ts";
+import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
+import type { ZfsFormat } from "./zfs-formats.ts";
 import { markCommands, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
@@ -14,10 +15,7 @@ import { requireNothingOfItsOwn, requireStreamOf, requireType, STREAM_HEAD_BYTES
  * This host decides where a copy is mounted and what it may do, not the stream. Userland ZFS does not have these options. There only
  * `requireStreamOf` protects the host.
  */
-const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"].flatMap((property) => [
-  "-x",
-  property,
-]);
+const LOCAL_ONLY = ["mountpoint", "sharenfs", "sharesmb", "exec", "setuid", "devices"];
 
 interface ZfsReceiverParts extends ZfsParts {
   readonly branches: ZfsBranches;
@@ -34,13 +32,16 @@ export class ZfsReceiver {
   async receive(id: VolumeId, stream: StreamOf): Promise<Receiving> {
     const { zfs, keys } = this.#parts;
     const isWhole = stream.from === undefined;
-    const into = isWhole ? await this.#prepareWhole(id, stream) : await this.#prepareDifference(id, stream);
+    if (stream.name !== undefined) checkedMaker(id, stream.name);
+    const format = this.#parts.formatOf(undefined, stream.isFileSystem);
+    const into = isWhole ? await this.#prepareWhole(id, stream) : await this.#prepareDifference(id, stream, format);
+    const target = stream.name === undefined ? into : `${into}@${stream.name}`;
     return {
-      command: { command: "zfs", args: ["receive", ...(await this.#flags(isWhole)), into] },
+      command: { command: "zfs", args: ["receive", ...(await this.#flags(isWhole, format)), target] },
       headBytes: STREAM_HEAD_BYTES,
       check: (head) => requireStreamOf(stream, head),
       commit: async (arrival) => {
-        await this.#finish(id, into, stream.to, arrival);
+        await this.#finish(id, into, stream.to, arrival, format);
         if (!isWhole) return;
         // The rename comes last. A volume with its final name is complete, held, read-only and marked.
         await zfs.change("rename", into, this.#of(id));
@@ -54,11 +55,12 @@ export class ZfsReceiver {
   }
 
   /** Each property costs a transaction, so a difference sets none. */
-  async #flags(isWhole: boolean): Promise<string[]> {
-    const { zfs, dataset, format } = this.#parts;
+  async #flags(isWhole: boolean, format: ZfsFormat): Promise<string[]> {
+    const { zfs, dataset } = this.#parts;
     if (!(await zfs.features()).openZfs) return [];
     const resumable = (await zfs.abilities(dataset)).includes("Resume") ? ["-s"] : [];
-    const local = [...asOptions(format.atRest), ...(format.type === "filesystem" ? LOCAL_ONLY : [])];
+    const excluded = format.type === "filesystem" ? LOCAL_ONLY.filter((name) => !(name in format.atRest)) : [];
+    const local = [...asOptions(format.atRest), ...excluded.flatMap((name) => ["-x", name])];
     return ["-u", ...resumable, ...(isWhole ? local : [])];
   }
 
@@ -67,12 +69,13 @@ export class ZfsReceiver {
     return this.#parts.staging.discard(id);
   }
 
-  async #prepareDifference(id: VolumeId, stream: StreamOf): Promise<string> {
-    const { zfs, format, keys } = this.#parts;
+  async #prepareDifference(id: VolumeId, stream: StreamOf, format: ZfsFormat): Promise<string> {
+    const { zfs, keys } = this.#parts;
     const dataset = this.#of(id);
     const own = await zfs.own(dataset);
     if (own === undefined)
       throw new QuorateError("DataMissing", `${dataset} is not here any more; the next run sends all of it`);
+    if (format.isFileSystem) requireType(dataset, own, format.type);
     await keys.load(own);
     await format.close(dataset, own);
     if (stream.resumes) requirePartial(dataset, own, stream);
@@ -110,9 +113,9 @@ export class ZfsReceiver {
   }
 
   /** Turns the received dataset into the job's copy. */
-  async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival): Promise<void> {
+  async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival, format: ZfsFormat): Promise<void> {
     const { job, guest, marks = [], stamp } = arrival;
-    const { zfs, holds, format } = this.#parts;
+    const { zfs, holds } = this.#parts;
     checkedJob(job, id.vmid);
     const properties = await zfs.properties([dataset]);
     const versions = versionsOf(id, dataset, properties);
@@ -128,6 +131,8 @@ export class ZfsReceiver {
     // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
     if (received.job !== undefined) await holds.hold(received.job, `${dataset}@${received.name}`);
     for (const command of markCommands(dataset, versions, marks)) await zfs.change(...command);
+    // A difference has found its file system closed.
+    if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
       ...format.atRest,
       [AUTO_SNAPSHOT_PROPERTY]: "false",

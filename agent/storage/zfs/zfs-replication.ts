@@ -13,10 +13,9 @@ import {
   type ZfsCli,
   zfsFailure,
 } from "./zfs-cli.ts";
-import type { ZfsFormat } from "./zfs-formats.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { markCommands, stampSetting } from "./zfs-marks.ts";
-import { datasetOf } from "./zfs-names.ts";
+import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
 import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
@@ -33,7 +32,7 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #dataset: string;
   readonly #volumes: Pick<StorageDriver, "inspect">;
   readonly #holds: ZfsHolds;
-  readonly #format: ZfsFormat;
+  readonly #formatOf: ZfsParts["formatOf"];
   readonly #branches: ZfsBranches;
   readonly #receiver: ZfsReceiver;
 
@@ -43,7 +42,7 @@ export class ZfsReplication implements ReplicationStorage {
     this.#dataset = parts.dataset;
     this.#volumes = parts.volumes;
     this.#holds = parts.holds;
-    this.#format = parts.format;
+    this.#formatOf = parts.formatOf;
     this.#branches = branches;
     this.#receiver = new ZfsReceiver({ ...parts, branches });
   }
@@ -94,7 +93,7 @@ export class ZfsReplication implements ReplicationStorage {
   async becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void> {
     const dataset = this.#of(id);
     const own = await this.#zfs.own(dataset);
-    if (own !== undefined) await this.#format.close(dataset, own);
+    if (own !== undefined) await this.#formatOf(own).close(dataset, own);
     const { versions, writtenBytes = 0, replicaOf } = await this.#inspect(id);
     if (replicaOf !== undefined) return;
     if (versions.at(-1)?.id !== newest.id || writtenBytes > 0)
@@ -113,6 +112,12 @@ export class ZfsReplication implements ReplicationStorage {
       return { command: "zfs", args: ["send", "-t", checkedToken(resumeToken, snapshot, step)] };
     const base = from === undefined ? [] : ["-i", `${from.isCursor ? "#" : "@"}${checkedSnapshot(from.name)}`];
     return { command: "zfs", args: ["send", ...(form === undefined ? [] : SEND_FLAGS[form]), ...base, snapshot] };
+  }
+
+  async usedBytes(id: VolumeId): Promise<number> {
+    const datasets = [this.#of(id), stagedOf(this.#dataset, id)];
+    const known = await this.#zfs.properties(datasets, ["used"]);
+    return datasets.reduce((sum, dataset) => sum + Number(known.get(dataset)?.get("used")?.value ?? 0), 0);
   }
 
   positionOf(token: string): string {

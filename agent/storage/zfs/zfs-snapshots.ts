@@ -1,8 +1,10 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import { writeDifferences } from "../../host/index.ts";
+import { copyDifferences } from "../file-system.ts";
 import { checkedLabel, checkedMaker, checkedUid, snapshotName, type VolumeId, volumeName } from "../names.ts";
 import type { RestoreOrder, SnapshotAccess } from "../snapshot-access.ts";
 import { asOptions, GUEST_PROPERTY, REPLACED_PROPERTY, type Settings } from "./zfs-cli.ts";
+import { liftQuota } from "./zfs-file-system.ts";
 import { datasetOf, keptOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { localOf } from "./zfs-state.ts";
@@ -18,12 +20,12 @@ export class ZfsSnapshots implements SnapshotAccess {
   }
 
   async open(id: VolumeId, version: string, user: string): Promise<string> {
-    const { zfs, format, keys } = this.#parts;
+    const { zfs, formatOf, keys } = this.#parts;
     const view = this.#viewOf(id, user);
     await this.#clone(id, version, view, {});
     const own = (await zfs.own(view)) ?? new Map();
     await keys.load(own);
-    return format.open(view, own, "ReadOnly");
+    return formatOf(own).open(view, own, "ReadOnly");
   }
 
   async close(id: VolumeId, user: string): Promise<void> {
@@ -33,22 +35,27 @@ export class ZfsSnapshots implements SnapshotAccess {
 
   /** A rollback would destroy the newer snapshots. Only the blocks that differ are written, so that the next stream has only those. */
   async restore(id: VolumeId, { version, disk, keptAt, signal }: RestoreOrder): Promise<void> {
-    const { host, zfs, format, dataset: parent } = this.#parts;
+    const { host, zfs, formatOf, dataset: parent } = this.#parts;
     const [dataset, kept] = [datasetOf(parent, id), keptOf(parent, id, keptAt)];
     // No job has this id. So the next run after the end of the branch removes the snapshot.
     const present = snapshotName(`${id.vmid}-0`, keptAt, new Set());
     if ((await zfs.own(`${dataset}@${present}`)) === undefined) await zfs.change("snapshot", `${dataset}@${present}`);
-    const guest = localOf((await zfs.own(dataset)) ?? new Map(), GUEST_PROPERTY);
+    const own = (await zfs.own(dataset)) ?? new Map();
+    const [format, guest] = [formatOf(own), localOf(own, GUEST_PROPERTY)];
     const marks = { [REPLACED_PROPERTY]: "yes", ...(guest !== undefined && { [GUEST_PROPERTY]: checkedUid(guest) }) };
     await this.#clone(id, present, kept, marks);
     // Userland ZFS mounts every new clone.
     await format.close(kept, (await zfs.own(kept)) ?? new Map());
     // What an abandoned restore left open may be another version.
     await this.close(id, RESTORE);
+    // A file is there twice while it is replaced.
+    const quota = format.isFileSystem ? await liftQuota(zfs, dataset) : 0;
     try {
-      await writeDifferences(host, await this.open(id, version, RESTORE), disk, signal);
+      const write = format.isFileSystem ? copyDifferences : writeDifferences;
+      await write(host, await this.open(id, version, RESTORE), disk, signal);
     } finally {
       await this.close(id, RESTORE);
+      if (quota > 0) await format.grow(dataset, own, quota);
     }
   }
 
@@ -57,7 +64,7 @@ export class ZfsSnapshots implements SnapshotAccess {
   }
 
   async #clone(id: VolumeId, version: string, name: string, marks: Settings): Promise<void> {
-    const { zfs, format, keys } = this.#parts;
+    const { zfs, formatOf, keys } = this.#parts;
     checkedMaker(id, version);
     const dataset = datasetOf(this.#parts.dataset, id);
     const snapshot = `${dataset}@${version}`;
@@ -65,7 +72,7 @@ export class ZfsSnapshots implements SnapshotAccess {
     if (known.has(name)) return;
     if (!known.has(snapshot)) throw new QuorateError("DataMissing", `${snapshot} is not on this host`);
     await keys.load(known.get(dataset));
-    await zfs.change("clone", ...asOptions({ ...format.atRest, ...marks }), snapshot, name);
+    await zfs.change("clone", ...asOptions({ ...formatOf(known.get(dataset)).atRest, ...marks }), snapshot, name);
   }
 
   #viewOf(id: VolumeId, user: string): string {

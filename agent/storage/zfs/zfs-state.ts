@@ -4,6 +4,7 @@ import { makerOf, type VolumeId } from "../names.ts";
 import { asStamp, type Stamp } from "../stamp.ts";
 import type { Version } from "../version.ts";
 import { GUEST_PROPERTY, type Properties, REPLICA_PROPERTY, STAMP_PROPERTY, TOOK_OVER_PROPERTY } from "./zfs-cli.ts";
+import { isFileSystem } from "./zfs-file-system.ts";
 import { markedNodes } from "./zfs-marks.ts";
 import { partialOf } from "./zfs-resume.ts";
 
@@ -28,6 +29,7 @@ export function stateOf(id: VolumeId, dataset: string, known: ReadonlyMap<string
     referencedBytes: Number(own.get("referenced")?.value ?? 0),
     ...(/^[0-9]+$/.test(guid) ? { incarnation: guid } : {}),
     ...(guest === undefined ? {} : { guest }),
+    ...(isFileSystem(own) && { isFileSystem: true as const }),
     ...(job === undefined ? stampIn(own) : { replicaOf: job }),
     ...(tookOver === undefined ? {} : { tookOverAt: Number(tookOver) }),
     ...(encryption === "off" || encryption === "-" ? {} : { encrypted: true as const }),

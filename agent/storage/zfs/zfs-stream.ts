@@ -1,6 +1,7 @@
 import { QuorateError } from "../../../lib/errors.ts";
 import type { StreamOf } from "../replication-storage.ts";
 import type { Properties } from "./zfs-cli.ts";
+import { isFileSystem, mountpointOf } from "./zfs-file-system.ts";
 
 /** The length of the stream header that shows its kind and its snapshots. */
 export const STREAM_HEAD_BYTES = 56;
@@ -44,13 +45,14 @@ export function requireStreamOf(wanted: StreamOf, head: Buffer): void {
 }
 
 /**
- * Checks that a copy inherits its mountpoint and has no children.
+ * Checks that a copy inherits its mountpoint, or has the one that this host gave it, and has no children.
  * @param known the properties of the dataset and of what is right below it
  * @throws QuorateError `MountpointNotInherited`, `UnexpectedChildren`
  */
 export function requireNothingOfItsOwn(dataset: string, known: ReadonlyMap<string, Properties>): void {
   const mountpoint = known.get(dataset)?.get("mountpoint");
-  if (mountpoint?.local === true || mountpoint?.received === true) throw notInherited(dataset, mountpoint);
+  const isOurs = isFileSystem(known.get(dataset)) && ["none", mountpointOf(dataset)].includes(mountpoint?.value ?? "");
+  if ((mountpoint?.local === true && !isOurs) || mountpoint?.received === true) throw notInherited(dataset, mountpoint);
   const children = [...known.keys()].filter((name) => name.startsWith(`${dataset}/`));
   if (children.length === 0) return;
   throw new QuorateError(
@@ -78,6 +80,6 @@ export function requireType(dataset: string, own: Properties | undefined, wanted
   if (type !== wanted)
     throw new QuorateError(
       "NameTaken",
-      `${dataset} is a ${type}, but the volumeFormat of its storage needs a ${wanted}; correct the storage, or rename the dataset`,
+      `${dataset} is a ${type}, but its guest and the volumeFormat of its storage need a ${wanted}; correct the storage, or rename the dataset`,
     );
 }

@@ -3,7 +3,8 @@ import type { ClusterStorage, StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, fileSize, isWritable, requireFit } from "../disk-file.ts";
-import type { ActiveVolume, ExistingDisk, FoundVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type { ActiveVolume, ExistingDisk, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
+import type { FileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { FULL_BELOW_BYTES } from "../health.ts";
@@ -21,7 +22,8 @@ import {
   ZfsCli,
 } from "./zfs-cli.ts";
 import { examineDisk } from "./zfs-existing.ts";
-import { blockFormat, fileFormat, fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
+import { fileSystemFormat, isFileSystem, makeFileSystem } from "./zfs-file-system.ts";
+import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
 import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
 import { ZfsIncoming } from "./zfs-incoming.ts";
@@ -36,8 +38,6 @@ import { ZfsSnapshots } from "./zfs-snapshots.ts";
 import { ZfsStaging } from "./zfs-staging.ts";
 import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
 import { requireMountpointOfThisHost, requireNothingOfItsOwn, requireType } from "./zfs-stream.ts";
-
-type NewVolume = Parameters<StorageDriver["ensureVolume"]>[1];
 
 /** Volumes on kernel ZFS and on userland ZFS. A copy is at rest (see `ZfsFormat`). `activate` ends that when its node becomes the guest's owner. */
 export class ZfsStorage implements StorageDriver {
@@ -70,9 +70,10 @@ export class ZfsStorage implements StorageDriver {
     this.name = config.name;
     const [zfs, { dataset, keyFile, volumeFormat }] = [this.#zfs, config];
     const holds = new ZfsHolds(zfs);
+    const format = volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs, host);
     this.#parts = {
-      ...{ host, zfs, dataset, holds, volumes: this },
-      format: volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs, host),
+      ...{ host, zfs, dataset, holds, format, volumes: this },
+      formatOf: (own, asFileSystem) => (asFileSystem || isFileSystem(own) ? fileSystemFormat(zfs, host) : format),
       keys: new ZfsKeys(zfs, keyFile === undefined ? undefined : checkedPath(config.name, keyFile)),
       staging: new ZfsStaging(zfs, holds, dataset),
     };
@@ -96,8 +97,11 @@ export class ZfsStorage implements StorageDriver {
         `${dataset} is the target of replication job ${job}; it is not a new volume`,
       );
     }
-    const path = await this.#open(dataset, properties);
-    const isFile = this.#parts.format.type === "filesystem";
+    const format = this.#parts.formatOf(properties, options.fileSystem !== undefined);
+    if (format.isFileSystem && found !== undefined && whose === undefined)
+      throw otherGuest(dataset, "has files without the uid of a Guest object", adopt(dataset, options.guest));
+    const path = await this.#open(dataset, properties, format);
+    const isFile = holdsDiskFile(format);
     if (found !== undefined && whose === undefined) {
       // A volume without a disk file was never used. One with a disk belongs to somebody else, because this guest never had a disk.
       if (!isFile || (await fileSize(this.#host, path)) !== undefined)
@@ -105,20 +109,24 @@ export class ZfsStorage implements StorageDriver {
       await this.#say(dataset, options.guest);
     }
     if (isFile) await ensureDiskFile(this.#host, dirname(path), options);
-    if (options.mayClone) await this.grow(id, options.sizeBytes);
+    if (options.mayClone || format.isFileSystem) await this.grow(id, options.sizeBytes);
     return { path };
   }
 
   async #create(id: VolumeId, volume: NewVolume): Promise<Properties> {
     await this.#requireStorage();
-    const { image, mayClone, guest, sizeBytes } = volume;
+    const { image, mayClone, guest, sizeBytes, fileSystem } = volume;
     const encryption = await this.#parts.keys.ofNewVolume(this.#dataset);
     const owner = guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) };
     const options = asOptions({ ...encryption, ...owner });
     // A clone cannot be an encryption root of its own.
     if (mayClone && image !== undefined && Object.keys(encryption).length === 0)
-      await cloneImage(this.#parts, this.#of(id), { image, sizeBytes }, owner);
-    else if (this.#parts.format.type === "volume") await this.#createZvol(id, volume, options);
+      await cloneImage(this.#parts, this.#of(id), { image, sizeBytes, fileSystem }, owner);
+    else if (fileSystem !== undefined) {
+      const staged = await this.#parts.staging.prepare(id);
+      await makeFileSystem(this.#parts, staged, { ...volume, fileSystem }, options);
+      await this.#zfs.change("rename", staged, this.#of(id));
+    } else if (this.#parts.format.type === "volume") await this.#createZvol(id, volume, options);
     else await this.#zfs.change("create", "-o", "atime=off", ...options, this.#of(id));
     return (await this.#zfs.own(this.#of(id))) ?? new Map();
   }
@@ -150,12 +158,17 @@ export class ZfsStorage implements StorageDriver {
     if (properties !== undefined) requireOwner(dataset, properties, guest);
   }
 
-  activate(id: VolumeId, guest?: string): Promise<ActiveVolume> {
-    return this.#activate(id, guest, false);
+  activate(id: VolumeId, guest?: string, fileSystem?: FileSystem): Promise<ActiveVolume> {
+    return this.#activate(id, guest, false, fileSystem);
   }
 
   /** @param keepsIncoming what a live migration has written to the copy is the guest's data */
-  async #activate(id: VolumeId, guest: string | undefined, keepsIncoming: boolean): Promise<ActiveVolume> {
+  async #activate(
+    id: VolumeId,
+    guest: string | undefined,
+    keepsIncoming: boolean,
+    fileSystem?: FileSystem,
+  ): Promise<ActiveVolume> {
     const dataset = this.#of(id);
     const known = await this.#zfs.properties([dataset]);
     const properties = known.get(dataset);
@@ -174,9 +187,10 @@ export class ZfsStorage implements StorageDriver {
     else requireNothingOfItsOwn(dataset, known);
     if (whose === undefined) await this.#say(dataset, guest);
     // A promotion that was killed has left half a disk there.
-    if (this.#parts.format.type === "volume") await this.#parts.staging.discard(id);
+    const format = this.#parts.formatOf(properties, fileSystem !== undefined);
+    if (!holdsDiskFile(format)) await this.#parts.staging.discard(id);
     await dropPartial(this.#zfs, dataset, properties);
-    const path = await this.#open(dataset, properties);
+    const path = await this.#open(dataset, properties, format);
     // The replica mark is removed last. A half-activated volume still belongs to its job.
     if (replicaOf(properties) !== undefined) {
       const versions = versionsOf(id, dataset, known);
@@ -189,17 +203,17 @@ export class ZfsStorage implements StorageDriver {
       await this.#zfs.change("inherit", AUTO_SNAPSHOT_PROPERTY, dataset);
       await this.#zfs.change("inherit", REPLICA_PROPERTY, dataset);
     }
-    if (this.#parts.format.type === "filesystem" && (await fileSize(this.#host, path)) === undefined) {
+    if (holdsDiskFile(format) && (await fileSize(this.#host, path)) === undefined) {
       throw new QuorateError("DataMissing", `dataset ${dataset} is there but holds no ${DISK_FILE}`);
     }
-    if (!(await isWritable(this.#host, path))) {
+    if (!(await isWritable(this.#host, path, format.isFileSystem))) {
       throw new QuorateError(
         "NotWritable",
         `${path} cannot be written; look at \`zpool status\` and \`zfs get readonly ${dataset}\``,
       );
     }
     // O_DIRECT on a file bypasses the ARC since OpenZFS 2.3. On a zvol it only avoids a second cache.
-    return { path, direct: this.#parts.format.type === "volume" };
+    return { path, direct: format.type === "volume", ...(format.isFileSystem && { isFileSystem: true }) };
   }
 
   async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
@@ -210,14 +224,15 @@ export class ZfsStorage implements StorageDriver {
     const job = replicaOf(properties);
     if (job !== undefined)
       throw new QuorateError("VolumeIsReplica", `${dataset} is a copy of job ${job}; it grows with its source`);
-    requireType(dataset, properties, this.#parts.format.type);
-    return this.#parts.format.grow(dataset, properties, sizeBytes);
+    const format = this.#parts.formatOf(properties);
+    requireType(dataset, properties, format.type);
+    return format.grow(dataset, properties, sizeBytes);
   }
 
   async deactivate(id: VolumeId): Promise<void> {
     const dataset = this.#of(id);
     const properties = await this.#zfs.own(dataset);
-    if (properties !== undefined) await this.#parts.format.close(dataset, properties);
+    if (properties !== undefined) await this.#parts.formatOf(properties).close(dataset, properties);
   }
 
   async destroy(id: VolumeId): Promise<void> {
@@ -294,10 +309,9 @@ export class ZfsStorage implements StorageDriver {
   }
 
   /** @returns the path of its disk */
-  async #open(dataset: string, own: Properties): Promise<string> {
-    const { format, keys } = this.#parts;
+  async #open(dataset: string, own: Properties, format: ZfsFormat): Promise<string> {
     requireType(dataset, own, format.type);
-    await keys.load(own);
+    await this.#parts.keys.load(own);
     return format.open(dataset, own, "Writable");
   }
 
@@ -322,6 +336,10 @@ export class ZfsStorage implements StorageDriver {
   #of(id: VolumeId): string {
     return datasetOf(this.#dataset, id);
   }
+}
+
+function holdsDiskFile({ type, isFileSystem }: ZfsFormat): boolean {
+  return type === "filesystem" && !isFileSystem;
 }
 
 function replicaOf(properties: Properties): string | undefined {

@@ -1,0 +1,70 @@
+/**
+ * Volumes that are file systems with a quota. A container decides all that is in one, so the host follows none of its links, and keeps nothing of its
+ * own there. Owners are stored as the host sees them, and so are the same on every host.
+ */
+import { QuorateError } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
+import { type IdMap, rangesOf, unpack } from "./unpack.ts";
+
+export interface FileSystem {
+  /** Absent: the container is privileged. */
+  readonly idMap?: IdMap | undefined;
+}
+
+/** Only root can enter it. It is not below a folder that anybody would remove with its content. */
+export const MOUNTS = "/run/quorate-volumes";
+
+/**
+ * Fills an empty file system, and returns when that is on the disk.
+ * @param image a tar archive with the owners that the container sees, or a folder with those that the host sees
+ * @throws QuorateError ImageMissing, ImageRefused, ImageTooLarge
+ */
+export async function fillFileSystem(
+  host: Host,
+  folder: string,
+  { idMap }: FileSystem,
+  image: string | undefined,
+): Promise<void> {
+  const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
+  const rootOf = (type: "User" | "Group") =>
+    rangesOf(idMap ?? [], type).find(({ containerId }) => containerId === 0)?.hostId ?? 0;
+  await run("chown", `+${rootOf("User")}:+${rootOf("Group")}`, "--", folder);
+  await run("chmod", "0755", "--", folder);
+  if (image !== undefined) {
+    const type = await askAboutFile(host, "stat", ["-L", "-c", "%F"], image);
+    if (type === undefined)
+      throw new QuorateError(
+        "ImageMissing",
+        `image ${image} is not on this host; put it there or correct the guest's image`,
+      );
+    if (type.trim() === "directory") {
+      await requireOwners(host, image, { idMap });
+      await run("cp", "--archive", "--reflink=auto", "--no-target-directory", "--", image, folder);
+    } else await unpack(host, image, folder, idMap);
+  }
+  await run("sync", "--file-system", "--", folder);
+}
+
+/** Files of another id map would belong to nobody in the container. Only the top folder is looked at. @throws QuorateError ImageRefused */
+export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
+  const ranges = rangesOf(idMap ?? [{ containerId: 0, hostId: 0, count: 65_536 }], "User");
+  const owner = Number(await askAboutFile(host, "stat", ["-c", "%u"], folder));
+  if (ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count)) return;
+  throw new QuorateError(
+    "ImageRefused",
+    `${folder} belongs to uid ${owner} of the host, which the container does not have; give it the id map, or the privilege, with which these files were made`,
+  );
+}
+
+/** Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be interrupted and repeated. */
+export async function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
+  const run = (command: string, ...args: string[]) =>
+    host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...(signal && { signal }) });
+  // rsync makes hard links, but does not part files that have become one.
+  await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
+  // By checksum, because a file may change and keep its size and time.
+  const how = ["-aHAXSx", "--numeric-ids", "--checksum", "--delete-before", "--modify-window=-1"];
+  await run("rsync", ...how, "--", `${source}/`, `${folder}/`);
+  await run("sync", "--file-system", "--", folder);
+}

@@ -1,0 +1,75 @@
+/** Unpacks an archive that nobody vouches for. GNU tar runs as the container's root: the kernel shifts owners, ACLs and capabilities, and denies the rest. */
+import { once } from "node:events";
+import type { GuestIdMapping } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
+
+export type IdMap = readonly GuestIdMapping[];
+
+export function rangesOf(idMap: IdMap, wanted: "User" | "Group"): IdMap {
+  return idMap.filter(({ type = wanted }) => type === wanted);
+}
+
+const ALL_IDS: IdMap = [{ containerId: 0, hostId: 0, count: 2 ** 32 - 1 }];
+/** By the first bytes of the archive. */
+const COMPRESSIONS = { "1f8b": "--gzip", fd377a58: "--xz", "28b52ffd": "--zstd" };
+const TAR = [
+  ...["tar", "--extract", "--file=-", "--numeric-owner", "--same-owner", "--same-permissions", "--acls", "--xattrs"],
+  ...["user.*", "security.capability", "system.posix_acl_*"].map((name) => `--xattrs-include=${name}`),
+  ...["--delay-directory-restore", "--warning=no-timestamp", "--warning=no-unknown-keyword"],
+];
+/** Devices are left out: a container gets its own. ZFS in user space has no ACLs and no extended attributes. */
+const HARMLESS =
+  /: Cannot mknod: Operation not permitted$|: Operation not supported$|^tar: (Removing leading|Exiting with failure status)/;
+
+/** @throws QuorateError ImageRefused, ImageTooLarge */
+export async function unpack(host: Host, archive: string, folder: string, idMap = ALL_IDS): Promise<void> {
+  const head = (await askAboutFile(host, "od", ["-An", "-N4", "-tx1"], archive))?.replaceAll(/\s/g, "") ?? "";
+  const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
+  using namespace = await userNamespace(host, idMap);
+  // Root opens the archive and the folder. The container's root could reach neither.
+  const { stderr, exitCode } = await host.run(
+    "sh",
+    ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`, ...TAR, ...compression],
+    { timeoutMs: COPY_TIMEOUT_MS, exitCodes: [0, 2], maxOutput: 64 * 2 ** 20 },
+  );
+  const said = stderr.split("\n").filter(Boolean);
+  const faults = said.filter((line) => !HARMLESS.test(line));
+  if (faults.some((line) => /: (Disk quota exceeded|No space left on device)$|: Wrote only \d+ of/.test(line)))
+    throw new QuorateError("ImageTooLarge", `image ${archive} does not fit; enlarge the volume, or free its storage`);
+  if (faults.length > 0 || (exitCode !== 0 && said.length === 0))
+    throw new QuorateError(
+      "ImageRefused",
+      `image ${archive}: ${faults.slice(0, 3).join("; ").slice(0, 400)}. It must be a whole tar archive (plain, gzip, xz or zstd) whose owners are in the guest's id map`,
+    );
+}
+
+/** A process keeps it until its input ends, so it does not outlive the agent. Root writes the maps itself, and so needs no entry in /etc/subuid. */
+async function userNamespace(host: Host, idMap: IdMap): Promise<Disposable & { path: string }> {
+  const holder = host.spawn("unshare", ["--user", "--", "cat", "/proc/self/stat", "-"], {
+    stdio: ["pipe", "pipe", "ignore"],
+  });
+  const end = () => void holder.stdin?.destroy();
+  try {
+    const [stat] = await Promise.race([once(holder.stdout ?? holder, "data"), once(holder, "close")]);
+    if (!Buffer.isBuffer(stat))
+      throw new QuorateError("NotSupported", "this host makes no user namespace; see sysctl user.max_user_namespaces");
+    const folder = `/proc/${Number.parseInt(stat.toString(), 10)}`;
+    for (const [type, file] of [
+      ["User", "uid_map"],
+      ["Group", "gid_map"],
+    ] as const) {
+      const lines = rangesOf(idMap, type).map(
+        ({ containerId, hostId, count }) => `${containerId} ${hostId} ${count}\n`,
+      );
+      // The kernel takes a map in one write.
+      const write = [`of=${folder}/${file}`, "bs=4096", "iflag=fullblock", "status=none"];
+      await host.run("dd", write, { timeoutMs: 30_000, input: lines.join("") });
+    }
+    return { path: `${folder}/ns/user`, [Symbol.dispose]: end };
+  } catch (error) {
+    end();
+    throw error;
+  }
+}
