@@ -30,6 +30,8 @@ const PACKAGES = [
   ...["systemd-sysv", "udev", "kmod", "procps", "iproute2", "socat", "qemu-guest-agent"],
   ...["corosync", "libstdc++6"],
   ...["zfsutils-linux", "openssh-server", "zstd"],
+  // For the file systems of containers, and their tests.
+  ...["rsync", "xz-utils", "acl", "attr", "libcap2-bin"],
   // What the bench compares with, and what that uses if it is there.
   ...["sanoid", "openssh-client", "mbuffer", "lzop", "pv"],
 ];
