@@ -1,4 +1,4 @@
-/** Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two datasets stand for two nodes. */
+/** Runs in a machine with ZFS: a guest boots from a zvol, is replicated while it runs, and goes on from the copy. Two pools stand for two nodes. */
 import assert from "node:assert/strict";
 import { activateVolumes, type GuestDefinition, Guests, machineProcess } from "../../agent/guests/index.ts";
 import { localHost } from "../../agent/host/index.ts";
@@ -35,7 +35,7 @@ function counter(): Buffer {
 }
 
 async function startNode(name: string) {
-  const driver = openStorage(host, { name: "tank", type: "ZFS", dataset: `tank/${name}`, volumeFormat: "Block" });
+  const driver = openStorage(host, { name: "tank", type: "ZFS", dataset: name, volumeFormat: "Block" });
   const storage = () => driver;
   const identity = await authority.identity(name);
   const allow = async () => ({ allowed: true }) as const;

@@ -14,7 +14,6 @@ import { withPlayedSystemd } from "../../guests/testing/index.ts";
 import { bootSector } from "../../guests/testing/machines.ts";
 import { podHost } from "../../host/index.ts";
 import { replicate } from "../../replication/index.ts";
-import { succeeded } from "../../replication/testing/index.ts";
 import { startTransferServer, TransferClient } from "../../replication/transfer/index.ts";
 import { testAuthority } from "../../replication/transfer/testing/index.ts";
 import { withoutPause } from "../../replication/without-pause.ts";
@@ -39,17 +38,30 @@ const WRITER = bootSector(
 
 const log = Object.assign(processLog("test"), { level: "warn" });
 const STORAGES = {
-  btrfs: { name: "tank", type: "Btrfs", path: "/run/pool" },
-  "zfs-fuse": { name: "tank", type: "ZFS", dataset: "tank/guests" },
+  btrfs: { storage: () => ({ type: "Btrfs", path: "/run/pool" }), start: btrfsHost, skip: btrfsMissing() },
+  "zfs-fuse": {
+    storage: () => ({ type: "ZFS", dataset: "tank/guests" }),
+    start: startZfsFuseHost,
+    skip: zfsFuseMissing(),
+  },
+  zvols: { storage: (node) => ({ type: "ZFS", dataset: node, volumeFormat: "Block" }), start: privateHost, skip: false },
 };
+/** lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. */
+const KINDS = process.env.QUORATE_STORAGE === "zvol" ? ["zvols"] : ["btrfs", "zfs-fuse"];
 
-/** With a network of its own, and a bridge br0. */
-async function btrfsHost() {
-  const script = [
-    "mount -t tmpfs tmpfs /run; mount -t sysfs sysfs /sys; mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun",
+/** With a bridge br0. */
+function btrfsHost() {
+  return privateHost(
+    "mount -t sysfs sysfs /sys; mknod -m 666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun",
     "truncate -s 1G /run/pool.img; mkfs.btrfs -q /run/pool.img; mount -m -o loop /run/pool.img /run/pool",
-    "ip link add br0 up type bridge; exec sleep infinity",
-  ];
+    "ip link add br0 up type bridge",
+  );
+}
+
+/** With a network and state of its own. */
+async function privateHost(...setUp: string[]) {
+  const own = ["mount -t tmpfs tmpfs /run", "mount -m -t tmpfs tmpfs /var/lib/quorate"];
+  const script = [...own, ...setUp, "exec sleep infinity"];
   const unshare = ["unshare", "--mount", "--net", "--propagation", "private", "sh", "-ec", script.join("; ")];
   const holder = spawn("setpriv", ["--pdeathsig", "KILL", "--", ...unshare], { stdio: "ignore" });
   await until("the namespaces", () => readFileSync(`/proc/${holder.pid}/comm`, "utf8").trim() === "sleep");
@@ -59,13 +71,12 @@ async function btrfsHost() {
 /** Only systemd and the protocol are played. @param share a folder that both hosts see. @param guest the present Guest */
 async function twoHosts(kind: keyof typeof STORAGES, share: string, guest) {
   const authority = await testAuthority();
-  const cluster = {
-    spec: { storages: [STORAGES[kind], { name: "share", type: "Directory", path: share, shared: true }] },
-  };
+  const shared = { name: "share", type: "Directory", path: share, shared: true };
   const nodes = {};
   await Promise.all(
     ["n1", "n2"].map(async (node) => {
-      const machine = kind === "btrfs" ? await btrfsHost() : await startZfsFuseHost();
+      const cluster = { spec: { storages: [{ name: "tank", ...STORAGES[kind].storage(node) }, shared] } };
+      const machine = await STORAGES[kind].start();
       nodes[node] = await agentOn(machine, { node, nodes, cluster, guest, identity: await authority.identity(node) });
     }),
   );
@@ -78,6 +89,11 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   const storage = (name) => storages.of(name);
   const machines = new MachineSupport({ host, accelerator: "TCG" });
   const drivers = new Guests({ host, storage, support: machines, translationBufferMiB: 32, onEvent: () => {} });
+  const receive = drivers.live.receive.bind(drivers.live);
+  drivers.live.receive = (running, local, options) => {
+    self.arriving = options.disks;
+    return receive(running, local, options);
+  };
   const allowed = async () => ({ allowed: true });
   let channels;
   const server = await startTransferServer({
@@ -106,7 +122,9 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
       (level) => drivers.quiesce(definition, level),
     );
     const parts = { host, storage, target: clientFor(guest(), to, way), quiesce, onBytes, record: async () => {} };
-    return succeeded(await replicate(request, parts, signal));
+    const result = await replicate(request, parts, signal);
+    assert.equal(result.outcome, "Succeeded", result.log.join("\n"));
+    return result;
   };
   const replication = {
     ...{
@@ -162,8 +180,8 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   return self;
 }
 
-for (const kind of ["btrfs", "zfs-fuse"])
-  describe(`live moves on ${kind}`, { skip: kind === "btrfs" ? btrfsMissing() : zfsFuseMissing() }, () => {
+for (const kind of KINDS)
+  describe(`live moves on ${kind}`, { skip: STORAGES[kind].skip }, () => {
     let [n1, n2, guest, share] = [];
     let [vmid, moves] = [100, 0];
     const definition = () => guestDefinition(guest, "lab");
@@ -259,12 +277,21 @@ for (const kind of ["btrfs", "zfs-fuse"])
       return sent;
     }
 
-    async function migrate(t, from, to, options = {}) {
+    /** In the pause: both ends have the same bytes, as far as the guest has come. */
+    async function assertEqualDisks(from, to) {
+      const bytes = ((await counter(from)) + 256) * 4096;
+      const sums = (node, disks) => node.sh(disks.map(({ path }) => `head -c ${bytes} ${path} | cksum`).join("; "));
+      const own = await activateVolumes(from.host, definition(), from.storage);
+      assert.equal(await sums(to, to.arriving.slice(0, 2)), await sums(from, own.slice(0, 2)));
+    }
+
+    async function migrate(t, from, to, { compares = false, ...options } = {}) {
       const move = moveOf(from, to);
       const { pausedAt } = await send(from, move, options);
+      if (compares) await assertEqualDisks(from, to);
       await from.mechanics.ask({ op: "handOver", move }, {}, never);
       await from.mechanics.leave(move);
-      t.diagnostic(`downtime ${to.resumedAt - pausedAt} ms`);
+      if (!compares) t.diagnostic(`downtime ${to.resumedAt - pausedAt} ms`);
       assert.deepEqual([await stateOn(from), await stateOn(to)], ["Stopped", "Running"]);
       return move;
     }
@@ -290,7 +317,7 @@ for (const kind of ["btrfs", "zfs-fuse"])
       assert.deepEqual([needs.memoryBytes >> 20, offer.copies], [16, []]);
 
       const phases = new Set();
-      const { run } = await migrate(t, n1, n2, { onProgress: ({ phase }) => phases.add(phase) });
+      const { run } = await migrate(t, n1, n2, { compares: true, onProgress: ({ phase }) => phases.add(phase) });
       assert.deepEqual(
         [[...phases].filter((phase) => phase !== "Memory"), kindsOf(n1.lastRun)],
         [["Disks", "Switchover"], ["full"]],
@@ -307,7 +334,7 @@ for (const kind of ["btrfs", "zfs-fuse"])
         assert.match(await n2.sh("bridge fdb show br br0"), new RegExp(macAddressOf(definition(), vmid, "lan")));
 
       assert.deepEqual(kindsOf(await n2.run("n1")), ["incremental"]);
-      await migrate(t, n2, n1, { limits: { type: "Insecure" } });
+      await migrate(t, n2, n1, { compares: true, limits: { type: "Insecure" } });
       assert.deepEqual(kindsOf(n2.lastRun), ["incremental"]);
       await assertUnharmed(n1);
       for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").branches.list(), []);
@@ -373,7 +400,7 @@ for (const kind of ["btrfs", "zfs-fuse"])
     test("a volume that would begin empty moves whole, there and back", async (t) => {
       // ZFS in user space cannot punch holes, so the zeros must fit into its pool.
       await start({}, { data: { ifMissing: "CreateEmpty", bus: "SCSI", size: "96Mi" } });
-      await migrate(t, n1, n2);
+      await migrate(t, n1, n2, { compares: true });
       await migrate(t, n2, n1);
       await assertUnharmed(n1);
     });
