@@ -63,3 +63,14 @@ function isReport(report: MoveReport): boolean {
     [run, bytes, total, bytesPerSecond, downtimeMilliseconds].every((n) => Number.isSafeInteger(n) && n >= 0)
   );
 }
+
+/** The message of a command's result. Results have no field for the reason, and agents of all releases write it so. */
+export function resultMessage({ reason, message }: { readonly reason: string; readonly message: string }): string {
+  return `${reason}: ${message}`.slice(0, 1000);
+}
+
+/** The cause, if the source's agent has answered that the guest cannot move live. */
+export function refusalOfLive(result: { readonly message?: string } | undefined): string | undefined {
+  const prefix = resultMessage({ reason: "LiveUnavailable", message: "" });
+  return result?.message?.startsWith(prefix) ? result.message.slice(prefix.length) : undefined;
+}

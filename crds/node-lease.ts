@@ -11,6 +11,11 @@ export function nodeOfLease(name: string): string | undefined {
   return name.startsWith(PREFIX) ? name.slice(PREFIX.length) : undefined;
 }
 
+/** Whether the holder of a node's Lease is the node's own agent, of any boot. */
+export function isAgentOf(node: string, holder: string): boolean {
+  return holder.startsWith(`${node}/`);
+}
+
 const PREFIX = "quorate-agent-";
 
 /** Holder of a node's Lease that the CRM has taken: the node is fenced. */

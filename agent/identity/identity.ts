@@ -59,6 +59,13 @@ export class Identity {
     return turn;
   }
 
+  /** The identity that was used last. It asks no API server, so its authority may have been replaced. @throws QuorateError NotSigned */
+  async last(): Promise<TlsIdentity> {
+    const held = this.#held ?? (await this.#load());
+    if (held !== undefined) return held.identity;
+    throw new QuorateError("NotSigned", `node "${this.#options.node}" has no certificate for transfers yet`);
+  }
+
   async #current(addresses: readonly string[]): Promise<{ identity: TlsIdentity; renewed: boolean }> {
     const { client, namespace, host, clock, log, node } = this.#options;
     const config = await client.get(CONFIG_MAPS, { namespace, name: "quorate-ca" });
@@ -97,7 +104,8 @@ export class Identity {
     return `/var/lib/quorate/identity/${this.#options.namespace}`;
   }
 
-  async #load(authority: string): Promise<Held | undefined> {
+  /** @param authority absent: any */
+  async #load(authority?: string): Promise<Held | undefined> {
     const stored = await this.#options.host.readFile(`${this.#folder}/identity.json`);
     if (stored === undefined) return undefined;
     try {
@@ -106,7 +114,7 @@ export class Identity {
         cert,
         authority: of,
       } = JSON.parse(stored.toString()) as { key: string; cert: string; authority: string };
-      return of === authority ? holding(key, cert, of) : undefined;
+      return of === (authority ?? of) ? holding(key, cert, of) : undefined;
     } catch {
       // A broken file is no identity; a new one takes its place.
       return undefined;
