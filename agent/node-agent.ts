@@ -68,6 +68,16 @@ export class NodeAgent {
     while (this.#lrm?.ended !== true && clock.elapsedMs() < until) await clock.sleep(200);
   }
 
+  /** Before `run`, and without the API server: ends the live migrations that an earlier process has left. Abort the signal only if no `run` follows. */
+  async settleMoves(signal: AbortSignal): Promise<void> {
+    const { moves, replication, drivers } = this.#parts;
+    signal.addEventListener("abort", () => {
+      drivers.close();
+      replication.close().catch(() => undefined);
+    });
+    await moves?.begin(signal);
+  }
+
   /**
    * Runs until the signal aborts, or until a requested shutdown of the host is cancelled. In the second case this agent has released everything,
    * and a new one must be started. Guests, corosync and the keeper run on afterwards.
@@ -76,6 +86,7 @@ export class NodeAgent {
     const { events, reset, caches, corosync, keeper, prechecks, recoveryPoints, replication } = this.#parts;
     const withdrawn = new AbortController();
     const signal = AbortSignal.any([until, withdrawn.signal]);
+    this.#aliveAt = this.#options.clock.elapsedMs();
     const bootId = await this.#options.host.bootId();
     await reset.read();
     // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.

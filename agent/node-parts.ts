@@ -212,6 +212,7 @@ function liveMoves(
     ...{ ...options, caches },
     announce: options.sayNow,
     guests: parts.guests,
+    migration: (uid) => parts.replication.migration(uid),
     isArmed: () => keeper.status?.armed === true,
     goesDown: () => shutdown.requested,
     members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),

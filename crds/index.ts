@@ -92,6 +92,8 @@ export {
   type MoveReport,
   type MoveReports,
   parseMoves,
+  refusalOfLive,
+  resultMessage,
   type SourcePhase,
 } from "./live-moves.ts";
 export { lackingHardware, whyNotStartable } from "./machine-fit.ts";
@@ -148,6 +150,7 @@ export {
   formatBeat,
   formatRunningGuests,
   GUESTS_ANNOTATION,
+  isAgentOf,
   type LeaseBeat,
   MEMBERSHIP_ANNOTATION,
   MODE_ANNOTATION,

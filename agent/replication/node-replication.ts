@@ -6,6 +6,7 @@ import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../guests
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { SetOwner, Storages } from "../storage/index.ts";
+import { Turns } from "../turns.ts";
 import { watchOf } from "../watch.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
@@ -19,6 +20,7 @@ import {
   type ChannelHandler,
   DEFAULT_PORT,
   startTransferServer,
+  type TlsIdentity,
   TransferClient,
   type TransferPeer,
   type TransferServer,
@@ -78,6 +80,8 @@ export class NodeReplication {
   readonly #sparedUntil = new Map<string, number>();
   #server: TransferServer | undefined;
   #channels: ChannelHandler | undefined;
+  #isAwaited: (peer: string) => boolean = () => false;
+  readonly #starts = new Turns();
   #branchesKept = 0;
   #identityAt = Number.NEGATIVE_INFINITY;
 
@@ -196,8 +200,39 @@ export class NodeReplication {
     return new TransferClient(await this.#peer(target, guest, way), this.#options.clock);
   }
 
-  serveChannels(handler: ChannelHandler): void {
+  /** @param isAwaited a member that need not be known from the objects: a paused guest waits for its word */
+  serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
     this.#channels = handler;
+    this.#isAwaited = isAwaited;
+  }
+
+  /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
+  addressesOf(name: string): string[] {
+    const { caches } = this.#options;
+    const networks = [caches.cluster()?.spec.migration.network, undefined];
+    return [...new Set(networks.flatMap((network) => transferAddresses(caches.node(name), caches.cluster(), network)))];
+  }
+
+  /** As `clientFor`, without the API server. */
+  async clientAt(node: string, addresses: readonly string[]): Promise<TransferClient> {
+    return new TransferClient(
+      { node, addresses, identity: await this.#transport.identity.last() },
+      this.#options.clock,
+    );
+  }
+
+  /** Listens before the API server has been heard. Until then only awaited peers are admitted, and to no volume. */
+  async serveAt(addresses: readonly string[]): Promise<void> {
+    await this.#starts.run("server", async () => {
+      if (this.#server !== undefined || addresses[0] === undefined) return;
+      const server = await this.#startServer(await this.#transport.identity.last(), addresses[0]);
+      await server.listenOn(addresses);
+    });
+  }
+
+  /** From the cache, which may lack a new one. */
+  migration(uid: string): Migration | undefined {
+    return this.#migrations.list().find(({ metadata }) => metadata.uid === uid);
   }
 
   /** Uses the job with that target, or a temporary one. */
@@ -277,16 +312,19 @@ export class NodeReplication {
   }
 
   async #keepServer(): Promise<void> {
-    const { node, host, clock, log, storages, caches, guests } = this.#options;
     const address = this.#address();
-    const now = clock.elapsedMs();
+    const now = this.#options.clock.elapsedMs();
     if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
     const { identity, renewed } = await this.#transport.identity.current([address]);
     this.#identityAt = now;
-    if (this.#server !== undefined) {
-      if (renewed) this.#server.setIdentity(identity);
-      return;
-    }
+    await this.#starts.run("server", async () => {
+      if (this.#server === undefined) await this.#startServer(identity, address);
+      else if (renewed) this.#server.setIdentity(identity);
+    });
+  }
+
+  async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
+    const { node, host, log, storages, caches, guests } = this.#options;
     // One that is about to start counts as well: it may have its disks already.
     const running = (guest: string) =>
       guests.listed().has(guest) || this.#options.isArriving?.(guest) || guests.running(guest);
@@ -296,7 +334,7 @@ export class NodeReplication {
       storage: (name) => storages.of(name),
       identity,
       listen: { address, port: DEFAULT_PORT },
-      isMember: (peer) => admission.isMember(peer),
+      isMember: (peer) => this.#isAwaited(peer) || admission.isMember(peer),
       vmidOf: (uid) => admission.vmidOf(uid),
       mayList: async (vmid, from) => {
         const verdict = admission.mayList(vmid, from);
@@ -312,6 +350,7 @@ export class NodeReplication {
       log: log.child({ part: "transfer" }),
     });
     log.info({ address, port: this.#server.port }, "transfers are served");
+    return this.#server;
   }
 
   /** @returns when nothing runs any more. */

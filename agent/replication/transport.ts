@@ -5,7 +5,7 @@ import type { startTransferServer, TransferPeer } from "./transfer/index.ts";
 
 /** How agents reach each other. The simulator has one without certificates and sockets. */
 export interface Transport {
-  readonly identity: Pick<Identity, "current">;
+  readonly identity: Pick<Identity, "current" | "last">;
   readonly serve: typeof startTransferServer;
   readonly connect: (peer: TransferPeer, clock: Clock) => ReplicationTarget;
 }

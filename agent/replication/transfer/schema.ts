@@ -28,6 +28,7 @@ const LONGEST_LIST = 200_000;
 let ajv: Ajv | undefined;
 
 export const number = schemaOf<number>({ type: "number" });
+export const count = schemaOf<number>({ type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 export const boolean = schemaOf<boolean>({ type: "boolean" });
 export const text = schemaOf<string>({ type: "string", maxLength: LONGEST_TEXT });
 
