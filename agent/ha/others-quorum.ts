@@ -1,4 +1,10 @@
-import { BEAT_ANNOTATION, MEMBERSHIP_ANNOTATION, nodeOfLease, parseNodeMembership } from "../../crds/index.ts";
+import {
+  BEAT_ANNOTATION,
+  isAgentOf,
+  MEMBERSHIP_ANNOTATION,
+  nodeOfLease,
+  parseNodeMembership,
+} from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { hearPeers, isReplaced, type PeerWord, type Replacement } from "./step/index.ts";
@@ -33,7 +39,7 @@ export class OthersQuorum {
 function wordsIn(leases: readonly Lease[], node: string): PeerWord[] {
   return leases.flatMap((lease) => {
     const peer = nodeOfLease(lease.metadata.name);
-    if (peer === undefined || peer === node || !leaseHolder(lease).startsWith(`${peer}/`)) return [];
+    if (peer === undefined || peer === node || !isAgentOf(peer, leaseHolder(lease))) return [];
     const { [BEAT_ANNOTATION]: beat = "", [MEMBERSHIP_ANNOTATION]: said } = lease.metadata.annotations ?? {};
     const report = parseNodeMembership(said);
     if (report?.quorate !== true || report.names === undefined) return [{ node: peer, beat }];

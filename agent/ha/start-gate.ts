@@ -1,4 +1,4 @@
-import { formatBeat, GUESTS, type Guest, HA_RESOURCES } from "../../crds/index.ts";
+import { formatBeat, GUESTS, type Guest, HA_RESOURCES, isAgentOf } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -59,7 +59,7 @@ export class StartGate {
     const awaited = new Set(since < HEARD_WITHIN_MS ? members() : []);
     // An isolated host lives by its Lease.
     for (const { node, holder } of since < leaseMs() ? leases : [])
-      if (node !== own && holder.startsWith(`${node}/`)) awaited.add(node);
+      if (node !== own && isAgentOf(node, holder)) awaited.add(node);
     return [...awaited].filter((node) => now.get(node) === beats.get(node)).sort();
   }
 

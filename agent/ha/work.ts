@@ -1,4 +1,4 @@
-import type { ChosenData } from "../../crds/index.ts";
+import { type ChosenData, resultMessage } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -98,16 +98,12 @@ export class WorkTable {
       } catch (error) {
         const failure = classify(error);
         if (error instanceof StartRefused)
-          return end(
-            "TryAgain",
-            `${failure.reason}: ${failure.message}`.slice(0, 1000),
-            isRoutine(error) ? { isRoutine: true } : {},
-          );
+          return end("TryAgain", resultMessage(failure), isRoutine(error) ? { isRoutine: true } : {});
         if (failure.reason === "WrongData") return end("WrongData", failure.message.slice(0, 1000));
         // After a boot, the host's network may come up later than the agent.
         const mayPass = failure.class === "transient" || failure.reason === "BridgeMissing";
         const passes = mayPass && this.#clock.elapsedMs() < giveUpAt;
-        if (!passes || signal.aborted) return end("Failed", `${failure.reason}: ${failure.message}`.slice(0, 1000));
+        if (!passes || signal.aborted) return end("Failed", resultMessage(failure));
         this.#log.info({ guest, uid, reason: failure.reason }, `${task.action} is tried again: ${failure.message}`);
         await this.#clock.sleep(RETRY_MS, signal).catch(() => undefined);
       }

@@ -1,17 +1,18 @@
 /** What the agents report of live migrations, for the step and for Migrations. Pure. */
 import {
   type Guest,
+  isAgentOf,
   isSameMove,
   type Migration,
   type MigrationStatus,
   MOVES_ANNOTATION,
   type MoveReport,
-  type MoveReports,
   nodeOfLease,
   parseMoves,
 } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../kube/index.ts";
 import { type ClusterObjects, leaseOf } from "./objects.ts";
+import { onceForEach } from "./once-for-each.ts";
 import type { GuestView, NodeView } from "./step/index.ts";
 
 type Objects = Pick<ClusterObjects, "guests" | "leases">;
@@ -23,24 +24,18 @@ interface Report extends MoveReport {
   readonly isHeld: boolean;
 }
 
-const parsed = new WeakMap<Lease, MoveReports | undefined>();
-
 /** Undefined: the agent is of a release without live migration. */
-function movesIn(lease: Lease | undefined): MoveReports | undefined {
-  if (lease === undefined) return undefined;
-  if (!parsed.has(lease) || !Object.isFrozen(lease))
-    parsed.set(lease, parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]));
-  return parsed.get(lease);
-}
+const reportsOf = onceForEach((lease: Lease): Report[] | undefined => {
+  const node = nodeOfLease(lease.metadata.name) ?? "";
+  const isHeld = isAgentOf(node, leaseHolder(lease));
+  const moves = parseMoves(lease.metadata.annotations?.[MOVES_ANNOTATION]);
+  return moves && [...moves].map(([guest, report]) => ({ ...report, guest, node, isHeld }));
+});
 
 /** However old the Leases are, and whoever holds them: a handover stays true. */
-export function reportsIn(leases: readonly Lease[]): Report[] {
-  return leases.flatMap((lease) => {
-    const node = nodeOfLease(lease.metadata.name) ?? "";
-    const isHeld = leaseHolder(lease).startsWith(`${node}/`);
-    return [...(movesIn(lease) ?? [])].map(([guest, report]) => ({ ...report, guest, node, isHeld }));
-  });
-}
+export const reportsIn = onceForEach((leases: readonly Lease[]): readonly Report[] =>
+  leases.flatMap((lease) => reportsOf(lease) ?? []),
+);
 
 /** The live migrations of a cluster at one moment. */
 export class LiveMoves {
@@ -77,16 +72,21 @@ export class LiveMoves {
   }
 
   ofNode(node: string): Pick<NodeView, "leftByMoves" | "withoutLiveMoves"> {
-    if (movesIn(leaseOf(node, this.#objects.leases)) === undefined) return { withoutLiveMoves: true };
+    if (!this.#takesPart(node)) return { withoutLiveMoves: true };
     const left = [...this.#reports.values()].flat().filter((report) => report.node === node && this.#isLeft(report));
     return left.length === 0 ? {} : { leftByMoves: left.map(({ guest }) => guest) };
+  }
+
+  #takesPart(node: string): boolean {
+    const lease = leaseOf(node, this.#objects.leases);
+    return lease !== undefined && reportsOf(lease) !== undefined;
   }
 
   /** If the reporter's host is gone by a proof of time, the guest does not run there. */
   #isLeft(report: Report): boolean {
     const { node, source, armed } = report;
     if (node === source) return this.#isPast(report);
-    const isGivenUp = movesIn(leaseOf(source, this.#objects.leases)) !== undefined && !this.#at(source, report);
+    const isGivenUp = this.#takesPart(source) && !this.#at(source, report);
     return armed === true || (isGivenUp && report.phase !== "Resumed");
   }
 

@@ -3,13 +3,14 @@ import {
   type HAResource,
   type Migration,
   type MigrationStatus,
+  refusalOfLive,
   resourcesOf,
   whyNotStartable,
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import { insistsOnLive } from "./live-moves.ts";
 import type { ClusterObjects } from "./objects.ts";
-import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest, refusalOfLive } from "./step/index.ts";
+import { type CrmState, type GuestRecord, isDone, REFUSALS, type RefusedRequest } from "./step/index.ts";
 
 export interface MigrationVerdict {
   readonly state: NonNullable<MigrationStatus["state"]>;

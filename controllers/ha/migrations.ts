@@ -7,6 +7,7 @@ import {
   MIGRATIONS,
   type Migration,
   type MigrationStatus,
+  refusalOfLive,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, patch, rfc3339, type Write } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
@@ -15,7 +16,7 @@ import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-mov
 import { figuresOf, reportsIn } from "./live-moves.ts";
 import { failed, hasBegun, isPossible, type MigrationVerdict, uidOf, verdictOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
-import { type CrmState, type CrmView, type GuestRequest, type RefusedRequest, refusalOfLive } from "./step/index.ts";
+import { type CrmState, type CrmView, type GuestRequest, type RefusedRequest, tooOldForLive } from "./step/index.ts";
 
 export function isEnded({ status }: Pick<Migration, "status">): boolean {
   return status?.state === "Succeeded" || status?.state === "Failed";
@@ -147,8 +148,7 @@ function notLive({ metadata, spec, status }: Migration, isMoving: boolean, { vie
   if (!isMoving || status?.mode === "Relocate") return status?.conditions?.filter(({ type }) => type === "Live") ?? [];
   const { canMoveLive, running, owner = "", result } = named(view.guests, spec.guestName) ?? {};
   if (spec.mode === "Relocate" || !canMoveLive || !running) return [];
-  const old = [owner, spec.targetNodeName].find((node) => named(view.nodes, node)?.withoutLiveMoves);
-  const message = old === undefined ? refusalOfLive(result) : `the agent of ${old} is too old for live migration`;
+  const message = tooOldForLive([owner, spec.targetNodeName], view) ?? refusalOfLive(result);
   if (message === undefined) return [];
   const finding = { type: "Live", status: "False", reason: "LiveUnavailable", message } as const;
   return conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));

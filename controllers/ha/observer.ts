@@ -20,6 +20,7 @@ import { type Lease, leaseEpoch, leaseHolder, leaseTerm } from "../../kube/index
 import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { leaseOf } from "./objects.ts";
+import { onceForEach } from "./once-for-each.ts";
 import { guestsIn, vacatedIn } from "./running.ts";
 import {
   BY_HAND,
@@ -361,17 +362,9 @@ function namesById(nodes: readonly ClusterNode[]): Map<number, string> {
   );
 }
 
-/** Cached for each Lease object. The object never changes; the next renewal is a new one. */
-const reports = new WeakMap<Lease, { readonly report: NodeMembership | undefined }>();
-
-function reportIn(lease: Lease): NodeMembership | undefined {
-  const known = reports.get(lease);
-  if (known !== undefined) return known.report;
-  const report = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]);
-  // Only frozen Leases are cached. Tests may change theirs in place.
-  if (Object.isFrozen(lease)) reports.set(lease, { report });
-  return report;
-}
+const reportIn = onceForEach(({ metadata }: Lease) =>
+  parseNodeMembership(metadata.annotations?.[MEMBERSHIP_ANNOTATION]),
+);
 
 function tokenOf(lease: Lease): string {
   return `${leaseHolder(lease)} ${lease.spec?.renewTime ?? ""} ${leaseEpoch(lease)}`;

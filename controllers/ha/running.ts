@@ -1,21 +1,17 @@
 /** What agents say of the guests that have a process on their nodes. Pure. */
 import { CRM_HOLDER, GUESTS_ANNOTATION, nodeOfLease, parseRunningGuests, parseVacated } from "../../crds/index.ts";
 import { type Lease, leaseHolder } from "../../kube/index.ts";
+import { onceForEach } from "./once-for-each.ts";
 
 /** The guests that the agent named in its last renewal. Undefined: it names none, or the CRM has taken the Lease and the names in it are old. */
 export function guestsIn(lease: Lease | undefined): ReadonlySet<string> | undefined {
-  if (lease === undefined || leaseHolder(lease) === CRM_HOLDER) return undefined;
-  const known = read.get(lease);
-  if (known !== undefined) return known.guests;
-  const running = parseRunningGuests(lease.metadata.annotations?.[GUESTS_ANNOTATION]);
-  const guests = running === undefined ? undefined : new Set(running.keys());
-  // Only frozen Leases are cached. Tests may change theirs in place.
-  if (Object.isFrozen(lease)) read.set(lease, { guests });
-  return guests;
+  return lease === undefined || leaseHolder(lease) === CRM_HOLDER ? undefined : namesIn(lease);
 }
 
-/** Cached for each Lease object. The object never changes; the next renewal is a new one. */
-const read = new WeakMap<Lease, { readonly guests: ReadonlySet<string> | undefined }>();
+const namesIn = onceForEach(({ metadata }: Lease) => {
+  const running = parseRunningGuests(metadata.annotations?.[GUESTS_ANNOTATION]);
+  return running && new Set(running.keys());
+});
 
 /** See `VACATED_ANNOTATION`. An empty list of guests would not do: a fence writes one too, and unguarded guests may run on. */
 export function vacatedIn(lease: Lease | undefined): readonly string[] | undefined {

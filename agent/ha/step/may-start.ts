@@ -2,6 +2,7 @@
  * The last check before a guest is started here. First this node's Lease names the guest, then everything is read with quorum, and then this
  * function decides. If two nodes get this far at the same time, the later one sees the other's Lease.
  */
+import { isAgentOf } from "../../../crds/index.ts";
 import type { Milliseconds } from "./types.ts";
 
 export interface StartFacts {
@@ -97,7 +98,7 @@ function ownLease({ node, own, leases }: StartFacts): StartVerdict | undefined {
 /** The guests in a Lease count as long as its agent holds it, however old it is. Only the fencing rule can take the Lease away. */
 function runsElsewhere({ guest, node, leases }: StartFacts): StartVerdict | undefined {
   for (const lease of leases) {
-    if (lease.node === node || !lease.holder.startsWith(`${lease.node}/`)) continue;
+    if (lease.node === node || !isAgentOf(lease.node, lease.holder)) continue;
     if (lease.guests === "unreadable")
       return no("GuestsUnreadable", `the Lease of ${lease.node} has an unreadable list of running guests`);
     if (lease.guests?.has(guest) === true)

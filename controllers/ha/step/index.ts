@@ -27,7 +27,7 @@ export {
   type Word,
   words,
 } from "./fence-proof.ts";
-export { refusalOfLive } from "./live-move.ts";
+export { tooOldForLive } from "./live-move.ts";
 export { type NodeVerdict, place } from "./placement.ts";
 export type { CrmPolicy } from "./policy.ts";
 export { REFUSALS } from "./refusals.ts";

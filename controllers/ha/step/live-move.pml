@@ -4,8 +4,8 @@
  * may return, or not. The CRM keeps nothing in memory here, so a new leader can do no worse.
  *
  * Checked: the guest never runs twice. It is resumed only on disks with all its writes, and boots without them only after a fence. The target
- * never discards disks that were handed over. When nothing more can happen, no process is paused for want of the API server or the leader,
- * unless the link is lost too, or an agent has restarted without the API server between the two marks.
+ * never discards disks that were handed over. When nothing more can happen, no process is paused, unless the target reaches neither the source's
+ * agent nor the API server. Then it cannot tell a handover from a source that gave up (RESUMES_UNTOLD).
  */
 #ifndef FAULTS
 #define FAULTS 4
@@ -22,6 +22,7 @@ mtype owner = S;                       /* the binding */
 bool recorded = false;                 /* the Guest has the target's run */
 bool later = false;                    /* it has a later one */
 byte step = 0;                         /* of the transfer, in the source's memory; 9: over */
+bool told = false;                     /* in the source's memory: the target has confirmed the handover */
 bool receiving = false;                /* in the target's memory */
 bool upS = true, upT = true, agentS = true, agentT = true, link = true, api = true, leader = true;
 bool lacksAddresses = false;           /* an agent has begun without the API server */
@@ -31,6 +32,12 @@ bool wasHanded = false, wasFenced = false;
 byte faults = 0;
 
 #define talk (agentS && agentT && link && !lacksAddresses)
+/* The marks have the target's addresses. */
+#ifdef NEEDS_OBJECTS
+#define tells talk
+#else
+#define tells (agentS && agentT && link)
+#endif
 #define crm (api && leader)
 #define needsS (procS != none)
 #ifdef UNANNOUNCED
@@ -41,6 +48,11 @@ byte faults = 0;
 #define onRecord (owner != S || recorded || later)
 #define isArrival (owner == S && !recorded && !later && (reportS == handed || reportS == sending && reportT == resumed))
 #define isAwaited (heldT && (reportT == incoming || reportT == complete))
+#ifdef FORGETS_UNTOLD
+#define owesWord false
+#else
+#define owesWord (!told && isAwaited && owner == T && !later)
+#endif
 #ifdef STARTS_WITH_MARK
 #define settledS true
 #else
@@ -78,18 +90,22 @@ active proctype world() {
   :: d_step { agentS && procS == paused && step == 9 -> runOnS() }
 #endif
   :: d_step { talk && step == 9 && markS == none && !wasHanded && (markT == incoming || markT == complete) -> discard() }
-  :: d_step { talk && markS == handed && markT == complete -> markT = resumed }
+  :: d_step { tells && markS == handed && markT == complete -> markT = resumed }
+  :: d_step { tells && markS == handed && markT == resumed && !told -> told = true }
   :: d_step { agentS && markS == handed && procS == paused -> procS = none }
 #ifdef FORGETS_UNRECORDED
   :: d_step { agentS && markS == handed && procS == none -> markS = none }
 #else
-  :: d_step { agentS && api && markS == handed && procS == none && onRecord -> markS = none }
+  :: d_step { agentS && api && markS == handed && procS == none && onRecord && !owesWord -> markS = none }
 #endif
   :: d_step { agentS && api && (reportS != markS || listsS != needsS || !heldS) -> renewS() }
 
   /* The target. */
   :: d_step { agentT && markT == resumed && procT == waits -> assert(hasT); runOnT() }
   :: d_step { agentT && markT == incoming && (!receiving || !link) -> discard() }
+#ifdef RESUMES_UNTOLD
+  :: d_step { agentT && markT == complete && !link && !api -> markT = resumed }
+#endif
 #ifdef GIVES_UP_WHEN_COMPLETE
   :: d_step { agentT && markT == complete && !link -> discard() }
 #endif
@@ -125,9 +141,9 @@ active proctype world() {
   :: d_step { api && owner == X && !runsX && !(heldS && listsS) && !(heldT && listsT) ->
        assert(procS != runs && procT != runs); runsX = true; later = true; hasS = false; hasT = false }
 
-  :: d_step { faults < FAULTS && upS -> faults++; upS = false; agentS = false; procS = none; step = 9 }
+  :: d_step { faults < FAULTS && upS -> faults++; upS = false; agentS = false; procS = none; step = 9; told = false }
   :: d_step { faults < FAULTS && upT -> faults++; upT = false; agentT = false; procT = none; receiving = false }
-  :: d_step { faults < FAULTS && agentS -> faults++; agentS = false; step = 9 }
+  :: d_step { faults < FAULTS && agentS -> faults++; agentS = false; step = 9; told = false }
   :: d_step { faults < FAULTS && agentT -> faults++; agentT = false; receiving = false }
   :: d_step { faults < FAULTS && link -> faults++; link = false }
   :: d_step { faults < FAULTS && api -> faults++; api = false }
@@ -141,8 +157,7 @@ active proctype world() {
   :: faults < FAULTS -> faults = FAULTS
   :: else ->
      assert(!(agentS && procS == paused));
-     /* The link alone is not enough if the handover went on record while the target was out of reach. */
-     assert(!(agentS && agentT && wasHanded && procT == waits && (api || talk && !onRecord)));
+     assert(!(agentS && agentT && wasHanded && procT == waits && (api || link && owner != X)));
      /* With everything whole, it runs, and no mark is left. */
      assert(!(agentS && agentT && crm) || (procS == runs || procT == runs || runsX) && markS == none && markT == none);
      break

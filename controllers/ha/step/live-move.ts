@@ -1,9 +1,10 @@
 /** The CRM's part in a live migration. It gives the permit, and follows what the two agents report. The source decides where the guest goes on. */
+import { refusalOfLive } from "../../../crds/index.ts";
 import { named } from "../../../lib/named.ts";
 import type { Change, GuestChange } from "./change.ts";
 import { haEvent } from "./events.ts";
 import type { Case } from "./guest-case.ts";
-import type { Arrival, CommandResult, GuestRecord, GuestView } from "./types.ts";
+import type { Arrival, CrmView, GuestRecord, GuestView } from "./types.ts";
 import type { World } from "./world.ts";
 
 /**
@@ -55,16 +56,15 @@ export function waitsForTarget({ record, view }: Case): boolean {
 export function whyNotLive({ record, view }: Case, target: string, world: World): string | undefined {
   if (!view.canMoveLive) return "only machines move while they run";
   if (world.policy.movesLiveOnlyWhatRuns && (!view.running || record.state === "Stopped")) return "it does not run";
-  const old = [record.node, target].find((node) => named(world.view.nodes, node)?.withoutLiveMoves);
+  return tooOldForLive([record.node, target], world.view);
+}
+
+export function tooOldForLive(nodes: readonly string[], view: Pick<CrmView, "nodes">): string | undefined {
+  const old = nodes.find((node) => named(view.nodes, node)?.withoutLiveMoves);
   return old && `the agent of ${old} is too old for live migration`;
 }
 
-/** The cause, if the source's agent has answered that the guest cannot move live. */
-export function refusalOfLive(result: Pick<CommandResult, "message"> | undefined): string | undefined {
-  return /^LiveUnavailable: (.*)/s.exec(result?.message ?? "")?.[1];
-}
-
-/** After such an answer, unless somebody insists on a live migration. */
+/** When the source's agent has answered that the guest cannot move live, unless somebody insists on a live migration. */
 export function relocateInstead({ id, record, view }: Case, world: World): Change | undefined {
   const { state, node, target, command } = record;
   const why = refusalOfLive(view.result);
