@@ -12,8 +12,11 @@ import { witnessOf } from "./twice.ts";
 import { explainFailures, until } from "./web1.ts";
 
 const NAME = "moved";
+const AGENT = "/quorate.mjs agent/";
 /** The migration has link 1 to itself. */
 const WAY = { type: "Secure", network: "10.6.1.0/24" } as const;
+/** A volume that the guest never uses. Its difference keeps the phase `Disks` going. */
+const BALLAST_MIB = 32;
 
 interface Fault {
   strike(ends: Ends): Promise<unknown>;
@@ -38,7 +41,8 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
 
   before(async () => {
     const guest = { name: NAME, storageName: "trees", copies: ["n2", "n3"], records: { size: "32Mi" } };
-    address = await startLiveGuest(scene().installed, { ...guest, hasWitness: true });
+    const volumes = [{ name: "ballast", storageName: "trees", size: `${BALLAST_MIB}Mi` }];
+    address = await startLiveGuest(scene().installed, { ...guest, volumes, hasWitness: true });
   });
   after(() => client?.[Symbol.dispose]());
 
@@ -61,9 +65,26 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
     },
   };
 
+  /** Nothing can replace the pod then, so the kubelet restarts its container. */
+  const withoutApi = (strike: Fault["strike"]): Fault => ({
+    strike: (ends) =>
+      scene()
+        .lab.controlPlane.stopApiServer("SIGKILL")
+        .then(() => strike(ends)),
+    repair: async ({ target }) => {
+      await target.heal();
+      await scene().lab.controlPlane.startApiServer();
+    },
+  });
+  const WITHOUT_API: Record<string, Fault> = {
+    "the source's agent restarts": withoutApi(({ source }) => source.kill(AGENT)),
+    "the target's agent restarts": withoutApi(({ target }) => target.kill(AGENT)),
+    "the link breaks": withoutApi(({ target }) => target.cut({ link: 1 })),
+  };
+
   /** Its pod is replaced, because a kubelet waits longer before each restart of the same one. */
   async function killAgent(host: LabHost) {
-    await host.kill("/quorate.mjs agent/");
+    await host.kill(AGENT);
     const pods = ["pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component=agent"];
     const here = ["--field-selector", `spec.nodeName=${host.name}`];
     await scene().lab.kubectl(["delete", ...pods, ...here, "--grace-period=1", "--wait=false"]);
@@ -99,6 +120,17 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
     return connected;
   }
 
+  async function changeBallast(host: LabHost) {
+    const { vmid } = (await scene().installed.guest(NAME)).status ?? {};
+    const place = [`of=/srv/btrfs/vm-${vmid}-ballast/live/disk.raw`, "bs=1M", `count=${BALLAST_MIB}`];
+    await host.run("dd", ["if=/dev/urandom", ...place, "iflag=fullblock", "conv=notrunc,fsync"]);
+  }
+
+  /** On the migration's link. */
+  async function sentBy(host: LabHost): Promise<number> {
+    return Number(await host.output("cat", ["/sys/class/net/eth1/statistics/tx_bytes"]));
+  }
+
   async function withFault(t: TestContext, fault: Fault, phase: Phase) {
     const { lab, installed } = scene();
     const source = await untilSettled();
@@ -106,6 +138,7 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
     const { client: writer, found: first } = await connect();
     const kept = { TheLastCopy: writer.acknowledged, TheCopyOfTheMigration: 0, AllRecords: 0, ItRunsOn: 0 };
     if (fault.lost === "source" && phase === "Disks") await installed.replicate(`${NAME}.n2`, PATIENCE_MS);
+    if (phase === "Disks") await changeBallast(source);
     await writer.writesOn();
     kept.TheCopyOfTheMigration = writer.acknowledged;
 
@@ -114,7 +147,11 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
     {
       using _halted = await haltAt(phase, ends, async () => {
         const spec = { guestName: NAME, targetNodeName: ends.target.name, ...WAY, maxDowntimeMilliseconds: 1000 };
-        migration = await beginMove(installed, { ...spec, ...(phase === "Memory" && { bandwidth: "6M" }) });
+        const isSlow = phase === "Disks" || phase === "Memory";
+        const before = await sentBy(source);
+        migration = await beginMove(installed, { ...spec, ...(isSlow && { bandwidth: "6M" }) });
+        const isUnderWay = async () => (await sentBy(source)) > before + 2 ** 22;
+        if (phase === "Disks") await waitFor(isUnderWay, PATIENCE_MS, "a part of the disks", { intervalMs: 100 });
         const sends = ["wait", `migration/${migration}`, "--for=jsonpath={.status.phase}=Memory", "--timeout=150s"];
         if (phase === "Memory") await installed.kubectl(sends, { timeoutMs: PATIENCE_MS });
       });
@@ -164,6 +201,10 @@ describe("faults in a live migration", { skip: whyNoLab() ?? false }, () => {
 
   for (const phase of PHASES.toReversed())
     for (const [name, fault] of Object.entries(FAULTS)) it(`${name} at ${phase}`, (t) => withFault(t, fault, phase));
+
+  for (const phase of ["HandedOver", "Complete"] as const)
+    for (const [name, fault] of Object.entries(WITHOUT_API))
+      it(`${name} without the API server at ${phase}`, (t) => withFault(t, fault, phase));
 
   it("never had two processes that could run, and has a witness that still claims its disk", async () => {
     assert.equal(scene().watch.most, 1);

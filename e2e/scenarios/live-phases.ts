@@ -19,8 +19,6 @@ export interface Ends {
 
 /** Whose mark shows the phase, and its number among that agent's marks. */
 const MARK_OF = {
-  Disks: ["source", 1],
-  Memory: ["target", 1],
   Complete: ["target", 2],
   HandedOver: ["source", 2],
   Resumed: ["target", 3],
@@ -35,7 +33,7 @@ export function markOn(host: LabHost): string | undefined {
 }
 
 /**
- * @param begin starts the migration, and for `Memory` waits until that is being sent
+ * @param begin starts the migration, and for `Disks` and `Memory` waits until they are being sent
  * @returns with both agents stopped. Disposing lets those go on that still live
  */
 export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void>): Promise<Disposable> {
@@ -44,13 +42,14 @@ export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void
     for (const pid of of) if (isAgent(pid)) process.kill(pid, name);
   };
   const goOn = () => signal("SIGCONT", pids.source, pids.target);
-  const [writer, count] = MARK_OF[phase];
+  const isLong = phase === "Disks" || phase === "Memory";
+  const [writer, count] = isLong ? (["source", undefined] as const) : MARK_OF[phase];
   const temporary = new Set<string>();
-  let isWritten = phase === "Memory";
+  let isWritten = isLong;
   markOn(ends[writer]);
   const watcher = watch(ends[writer].diskPath(MARKS), (_, name) => {
     if (name?.endsWith(".tmp")) temporary.add(name);
-    if (temporary.size !== count || phase === "Memory") return;
+    if (temporary.size !== count) return;
     signal("SIGSTOP", pids[writer === "source" ? "target" : "source"]);
     isWritten ||= name?.endsWith(".json") === true;
   });
