@@ -12,6 +12,7 @@ import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type Host, type HostLock, localHost, ownRelease, podHost, takeHostLock } from "./host/index.ts";
 import { SignInWatch } from "./identity/index.ts";
 import { loop } from "./loop.ts";
+import { namespaceWithMoves } from "./migration/index.ts";
 import { NodeAgent, type NodeAgentOptions } from "./node-agent.ts";
 import { isPreparingForShutdown } from "./shutdown/index.ts";
 
@@ -113,6 +114,8 @@ class AgentProcess {
   readonly #log: Logger;
   #agent: NodeAgent | undefined;
   #resuming: Promise<void> | undefined;
+  /** See `#settleMoves`. */
+  #early: { readonly namespace: string; readonly agent: NodeAgent; readonly unused: AbortController } | undefined;
 
   constructor(settings: Settings, host: Host, log: Logger) {
     this.#settings = settings;
@@ -153,6 +156,7 @@ class AgentProcess {
     const health = await this.#serveHealth(() => mine.synced);
     const started = setTimeout(() => giveBack(log), STARTED_AFTER_MS);
     void this.#resumeWithoutAgent(stop);
+    await this.#settleMoves(client).catch((error: unknown) => log.error(classify(error).message));
     await mine.start();
     log.info({ mode, version: ownRelease().version }, "agent started");
     while (!stop.aborted) {
@@ -163,6 +167,7 @@ class AgentProcess {
       if (self === undefined) await systemClock.sleep(ASSIGNED_WITHIN_MS, stop).catch(() => undefined);
       else await this.#serve(self, client, mine, assignment, stop);
     }
+    this.#early?.unused.abort();
     clearInterval(signInTimer);
     clearTimeout(started);
     await mine.stop();
@@ -180,6 +185,21 @@ class AgentProcess {
     return loop("paused-guests", RESUME_MS, resume, { clock: systemClock, log: this.#log, signal });
   }
 
+  /** A live migration may keep a guest paused. Its mark names the cluster, so that one's agent is made before the API server has answered. */
+  async #settleMoves(client: KubeClient): Promise<void> {
+    const namespace = await namespaceWithMoves(this.#host);
+    if (namespace === undefined) return;
+    this.#early = { namespace, agent: await this.#newAgent(namespace, client), unused: new AbortController() };
+    await this.#early.agent.settleMoves(this.#early.unused.signal);
+  }
+
+  async #newAgent(namespace: string, client: KubeClient): Promise<NodeAgent> {
+    const { node, mode } = this.#settings;
+    const [host, log] = [this.#host, this.#log];
+    const ofHost = { host, release: ownRelease(), accelerator: await accelerator(host) };
+    return new NodeAgent({ node, namespace, mode, client, clock: systemClock, log, ...ofHost });
+  }
+
   /** Serves the cluster of this ClusterNode until the host leaves it. */
   async #serve(
     self: ClusterNode,
@@ -188,21 +208,13 @@ class AgentProcess {
     assignment: HostAssignment,
     stop: AbortSignal,
   ): Promise<void> {
-    const { node, mode } = this.#settings;
-    const host = this.#host;
+    const { node } = this.#settings;
     const namespace = self.metadata.namespace ?? "";
     const ended = new AbortController();
-    const agent = new NodeAgent({
-      node,
-      namespace,
-      mode,
-      host,
-      client,
-      clock: systemClock,
-      log: this.#log,
-      release: ownRelease(),
-      accelerator: await accelerator(host),
-    });
+    const early = this.#early;
+    this.#early = undefined;
+    if (early?.namespace !== namespace) early?.unused.abort();
+    const agent = early?.namespace === namespace ? early.agent : await this.#newAgent(namespace, client);
     this.#agent = agent;
     const watch = setInterval(() => {
       // The ClusterNode is gone, so this host has left the cluster. One that was applied again needs a new agent, too.

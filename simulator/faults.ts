@@ -15,7 +15,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   /** The host reaches nobody: neither its peers nor the API. */
   "node.network": (op, world) => {
-    world.host(node(op)).link.set({ cut: op.up !== true });
+    world.host(node(op)).link.set({ cut: op.up !== true, isServerAlone: false });
     world.network.setHost(node(op), op.up === true);
   },
   /** Only corosync's links; the API stays reachable. */
@@ -35,7 +35,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   /** `nodes` (default all) and, with `controllers`, the controllers cannot reach the API while `up` is false. */
   "api.reach": (op, world) => {
     const cut = op.up !== true;
-    for (const name of (op.nodes as string[] | undefined) ?? world.names) world.host(name).link.set({ cut });
+    for (const name of (op.nodes as string[] | undefined) ?? world.names)
+      world.host(name).link.set({ cut, isServerAlone: cut && op.alone === true });
     if (op.controllers !== false) for (const pod of world.pods) pod.link.set({ cut });
   },
   /**

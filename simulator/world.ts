@@ -101,7 +101,7 @@ export class World implements Stage {
       isFrozen: (node) => this.host(node).isFrozen,
       linked: (...ends) =>
         scenario.cluster.transferNetwork
-          ? ends.every((end) => !this.host(end).link.state.cut)
+          ? ends.map((end) => this.host(end).link.state).every(({ cut, isServerAlone }) => !cut || isServerAlone)
           : this.network.reaches(...ends),
     });
     this.corosync = new Corosync(this.time, this.network, () => undefined);

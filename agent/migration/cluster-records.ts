@@ -6,7 +6,9 @@ import {
   type Guest,
   HA_RESOURCES,
   implicitResource,
+  isAgentOf,
   MIGRATIONS,
+  type Migration,
   MOVES_ANNOTATION,
   nodeLeaseName,
   parseMoves,
@@ -24,6 +26,8 @@ export interface ClusterRecordsOptions
     Pick<Records, "announce"> {
   readonly guests: Pick<GuestWatch, "look" | "running">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
+  /** From a cache. */
+  readonly migration: (uid: string) => Migration | undefined;
   readonly isArmed: () => boolean;
   readonly goesDown: () => boolean;
   /** The other members of this host's corosync, if that is quorate. */
@@ -49,7 +53,7 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
     },
     readLease: async (of) => {
       const lease = await client.get(LEASES, { namespace, name: nodeLeaseName(of) });
-      const isHeld = lease !== undefined && leaseHolder(lease).startsWith(`${of}/`);
+      const isHeld = lease !== undefined && isAgentOf(of, leaseHolder(lease));
       return { isHeld, moves: parseMoves(lease?.metadata.annotations?.[MOVES_ANNOTATION]) };
     },
     limits: (migrationUid) => limitsOf(migrationUid, options),
@@ -57,10 +61,12 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
   };
 }
 
-async function limitsOf(uid: string | undefined, { client, namespace }: ClusterRecordsOptions): Promise<Limits> {
+/** A Migration's spec never changes, so a cached one is right. But the command may arrive before it. */
+async function limitsOf(uid: string | undefined, options: ClusterRecordsOptions): Promise<Limits> {
   if (uid === undefined) return { downtimeMs: DOWNTIME_MS };
-  const { items } = await client.list(MIGRATIONS, { namespace });
-  const spec = items.find(({ metadata }) => metadata.uid === uid)?.spec;
+  const { client, namespace, migration } = options;
+  const listed = async () => (await client.list(MIGRATIONS, { namespace })).items;
+  const { spec } = migration(uid) ?? (await listed()).find(({ metadata }) => metadata.uid === uid) ?? {};
   if (spec === undefined) throw new QuorateError("Aborted", "its Migration was deleted");
   const { type, network, bandwidth, maxDowntimeMilliseconds: downtimeMs = DOWNTIME_MS } = spec;
   const rate = bandwidth === undefined ? {} : { bytesPerSecond: bytesOf(bandwidth) };

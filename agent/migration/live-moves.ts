@@ -3,16 +3,15 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import { type Mark, type MarkHost, Marks } from "./marks.ts";
 import type { MoveParts } from "./parts.ts";
+import { requestIn } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
-import type { Request } from "./types.ts";
 
 export interface LiveMovesOptions extends Omit<MoveParts, "marks"> {
   readonly host: MarkHost;
   readonly namespace: string;
 }
 
-const OPS: readonly unknown[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies Request["op"][];
 /** The pause between two looks at a mark doubles from the first to the last. */
 const FIRST_LOOK_MS = 125;
 const LAST_LOOK_MS = 1_000;
@@ -23,6 +22,7 @@ export class LiveMoves {
   readonly #source: Source;
   readonly #target: Target;
   #signal: AbortSignal | undefined;
+  #loaded: Promise<void> | undefined;
 
   constructor({ host, namespace, ...options }: LiveMovesOptions) {
     const marks = new Marks(host, namespace, (mark) => {
@@ -35,10 +35,11 @@ export class LiveMoves {
     this.#target = new Target(this.#parts);
   }
 
-  /** Call this before anything is reported or started. It needs no API server, so a guest that was not handed over goes on without one. */
+  /** Call this before anything is reported or started. It needs no API server. A second call only replaces the signal. */
   async begin(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
-    await this.#parts.marks.load();
+    this.#loaded ??= this.#parts.marks.load();
+    await this.#loaded;
   }
 
   /** Does what follows from a mark, for as long as it is there. */
@@ -70,14 +71,13 @@ export class LiveMoves {
   }
 
   /** @param from the node, by its certificate */
-  async answer(from: string, request: unknown): Promise<void> {
+  async answer(from: string, message: unknown): Promise<void> {
     const { node } = this.#parts;
-    const { op, move } = (request ?? {}) as Partial<Request>;
-    const isNamed = typeof move?.guest === "string" && /^[a-z0-9-]{1,63}$/.test(move.guest);
-    const isWhole = OPS.includes(op) && isNamed && typeof move.uid === "string" && Number.isSafeInteger(move.run);
-    if (!isWhole || move.source !== from || move.target !== node || from === node)
+    const request = requestIn(message);
+    const { source, target } = request.move;
+    if (source !== from || target !== node || from === node)
       throw new QuorateError("Aborted", `${from} sent a request that is of no live migration from it to ${node}`);
-    await this.#target.answer(request as Request);
+    await this.#target.answer(request);
   }
 
   /** The guest is on its way from or to this node. No run of it begins here meanwhile. */

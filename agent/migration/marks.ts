@@ -10,11 +10,18 @@ export interface Mark {
   readonly guestUid: string;
   /** The first two are a source's. */
   readonly phase: "Sending" | "HandedOver" | "Incoming" | "Complete" | "Resumed";
+  /** The target's, so that the handover needs no API server, also after a restart. Earlier releases wrote none. */
+  readonly addresses?: readonly string[];
   /** From `Complete` on: the disks have all that was written until then. */
   readonly dataTime?: string;
 }
 
 export type MarkHost = Pick<Host, "folders" | "readFile" | "removeFile" | "writeFileAtomic">;
+
+/** The cluster in which this host has a live migration that is not settled. A host serves one at a time. */
+export async function namespaceWithMoves(host: MarkHost): Promise<string | undefined> {
+  return (await host.folders.list(FOLDER)).find((file) => file.endsWith(".json"))?.split(".")[0];
+}
 
 /** What is read here is on disk. */
 export class Marks {

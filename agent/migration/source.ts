@@ -1,10 +1,10 @@
 /** The source of a live migration. It alone decides: before its mark `HandedOver` the guest goes on here, and after it never again. */
-import type { Guest, MoveFigures, MoveReport, SourcePhase } from "../../crds/index.ts";
+import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourcePhase } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { Turns } from "../turns.ts";
 import type { Mark } from "./marks.ts";
 import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
-import type { Limits, Progress, Request } from "./types.ts";
+import type { Limits, Move, Progress, Request, Route } from "./types.ts";
 
 /** The guest stands still while the source waits for `complete` and `handOver`. */
 const IN_PAUSE_MS = 5_000;
@@ -22,7 +22,6 @@ const RATE_MS = 900;
 
 /** What is known of a migration beside its mark. It ends with the agent. */
 interface Attempt extends Pick<Mark, "move" | "guestUid"> {
-  readonly limits: Pick<Limits, "network">;
   phase: SourcePhase;
   figures: MoveFigures;
   /** While the transfer runs: ends it. */
@@ -66,8 +65,8 @@ export class Source {
     };
     const transfer = new AbortController();
     const guestUid = guest.metadata.uid ?? "";
-    const attempt: Attempt = { move, guestUid, limits, phase: "Preparing", figures: {}, transfer };
-    await this.#ask({ op: "check", move, needs: await mechanics.needs(guest) }, attempt, signal);
+    const attempt: Attempt = { move, guestUid, phase: "Preparing", figures: {}, transfer };
+    await this.#ask({ op: "check", move, needs: await mechanics.needs(guest) }, limits, signal);
     this.#attempts.set(name, attempt);
     try {
       await this.#transfer(guest, attempt, limits, AbortSignal.any([signal, transfer.signal]));
@@ -82,7 +81,8 @@ export class Source {
   async #transfer(guest: Guest, attempt: Attempt, limits: Limits, signal: AbortSignal): Promise<void> {
     const { marks, mechanics, records } = this.#parts;
     const { move, guestUid } = attempt;
-    await marks.set({ move, guestUid, phase: "Sending" });
+    const mark: Mark = { move, guestUid, phase: "Sending", addresses: mechanics.addressesOf(move.target) };
+    await marks.set(mark);
     // In this order: a target that finds the reservation without the report knows that the migration was given up.
     await records.announce(signal);
     await records.reserve(guest, move.run);
@@ -90,12 +90,12 @@ export class Source {
       limits,
       signal,
       onProgress: (progress) => this.#note(attempt, progress),
-      prepare: (setup) => this.#ask({ op: "prepare", move, setup }, attempt, signal),
+      prepare: (setup) => this.#ask({ op: "prepare", move, setup }, limits, signal),
     });
     attempt.pausedAt = pausedAt;
-    await this.#ask({ op: "complete", move }, attempt, signal);
+    await this.#ask({ op: "complete", move }, limits, signal);
     signal.throwIfAborted();
-    await marks.set({ move, guestUid, phase: "HandedOver" });
+    await marks.set({ ...mark, phase: "HandedOver" });
   }
 
   /** Does what follows from a mark. The mark stays until all is done. */
@@ -104,10 +104,10 @@ export class Source {
     const { move, guestUid } = mark;
     return this.#turns.run(move.guest, async () => {
       if (marks.get(move.guest) !== mark) return;
-      const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, limits: {}, phase: "Preparing", figures: {} };
+      const attempt = this.#attempts.get(move.guest) ?? { move, guestUid, phase: "Preparing", figures: {} };
       this.#attempts.set(move.guest, attempt);
       if (attempt.transfer === undefined)
-        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#takeBack(mark, attempt);
+        return mark.phase === "HandedOver" ? this.#handOver(mark, attempt) : this.#takeBack(mark);
       // Nobody could record the handover.
       const { uid, deletionTimestamp } = records.guest(move.guest)?.metadata ?? {};
       if (uid !== guestUid || deletionTimestamp !== undefined)
@@ -115,7 +115,7 @@ export class Source {
     });
   }
 
-  async #takeBack(mark: Mark, attempt: Attempt): Promise<void> {
+  async #takeBack(mark: Mark): Promise<void> {
     const { marks, mechanics } = this.#parts;
     const { move } = mark;
     await marks.confirm(mark);
@@ -123,28 +123,37 @@ export class Source {
     await marks.remove(move.guest);
     this.#attempts.delete(move.guest);
     // A target that does not hear this finds it out from the Lease.
-    void this.#ask({ op: "abort", move }, attempt).catch(() => undefined);
+    void this.#ask({ op: "abort", move }, { addresses: mark.addresses }).catch(() => undefined);
   }
 
   async #handOver(mark: Mark, attempt: Attempt): Promise<void> {
     const { clock, marks, mechanics, records } = this.#parts;
-    if (!attempt.isTold) await this.#tell(attempt);
+    if (!attempt.isTold) await this.#tell(mark, attempt);
     if (!attempt.hasLeft) {
       await mechanics.leave(mark.move);
       await records.refresh();
       attempt.hasLeft = true;
     }
-    if (!isOnRecord(mark, await records.readGuest(mark.move.guest))) return;
+    const guest = await records.readGuest(mark.move.guest);
+    if (!isOnRecord(mark, guest) || (!attempt.isTold && (await this.#isAwaited(mark.move, guest)))) return;
     attempt.endedAt = clock.elapsedMs();
     await marks.remove(mark.move.guest);
   }
 
+  /** The guest still stands on the target. That may have lost the API server, and then only this agent can tell it. */
+  async #isAwaited(move: Move, guest: Guest | undefined): Promise<boolean> {
+    if (guest?.status?.nodeName !== move.target || runOf(guest) !== move.run) return false;
+    const { isHeld, moves } = await this.#parts.records.readLease(move.target);
+    const report = moves?.get(move.guest);
+    return isHeld && isSameMove(move, report) && report?.phase !== "Resumed";
+  }
+
   /** A target that does not hear this finds it out from the Lease. */
-  async #tell(attempt: Attempt): Promise<void> {
+  async #tell({ addresses }: Mark, attempt: Attempt): Promise<void> {
     const { clock, log, onChange } = this.#parts;
     const { move, pausedAt } = attempt;
     try {
-      await this.#ask({ op: "handOver", move }, attempt);
+      await this.#ask({ op: "handOver", move }, { addresses });
       attempt.isTold = true;
       if (pausedAt !== undefined)
         attempt.figures = { ...attempt.figures, downtimeMilliseconds: Math.round(clock.elapsedMs() - pausedAt) };
@@ -156,7 +165,7 @@ export class Source {
     onChange();
   }
 
-  async #ask(request: Request, { limits }: Attempt, signal?: AbortSignal): Promise<void> {
+  async #ask(request: Request, route: Route, signal?: AbortSignal): Promise<void> {
     const { clock, mechanics } = this.#parts;
     const [late, done] = [new AbortController(), new AbortController()];
     const ms = TIMEOUT_MS[request.op];
@@ -167,7 +176,7 @@ export class Source {
     );
     const limit = AbortSignal.any([late.signal, ...(signal ? [signal] : [])]);
     try {
-      await mechanics.ask(request, limits, limit);
+      await mechanics.ask(request, route, limit);
     } catch (error) {
       throw limit.aborted ? limit.reason : error;
     } finally {

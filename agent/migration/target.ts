@@ -61,8 +61,8 @@ export class Target {
     const { marks, mechanics, records } = this.#parts;
     this.#requireSettled(move);
     const { metadata } = await records.admit(move);
-    const { guest, uid, source, target, run } = move;
-    const mark: Mark = { move: { guest, uid, source, target, run }, guestUid: metadata.uid ?? "", phase: "Incoming" };
+    const addresses = mechanics.addressesOf(move.target);
+    const mark: Mark = { move, guestUid: metadata.uid ?? "", phase: "Incoming", addresses };
     await marks.set(mark);
     // Announce, then read: whoever starts the guest later sees this node's Lease.
     await records.announce(new AbortController().signal);
@@ -128,11 +128,13 @@ export class Target {
 
   /** Does what follows from a mark without a request. The mark stays until all is done. */
   async settle(mark: Mark): Promise<void> {
-    const { marks, records } = this.#parts;
-    const { move, phase } = mark;
+    const { marks, mechanics, records } = this.#parts;
+    const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
     if (this.#turns.isTaken(move.guest) && !isWaiting) return;
     if (phase === "Resumed") return this.#arrive(mark);
+    // The verdict comes by either way. Neither may wait for the other.
+    if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);
     const givesUp = phase === "Incoming" && (isOrphan || records.hindrance(move) !== undefined);
     const verdict = givesUp ? "Aborted" : await this.#verdict(mark);

@@ -53,6 +53,12 @@ export interface Limits {
   readonly network?: string;
 }
 
+/** How to reach the target. */
+export interface Route extends Pick<Limits, "network"> {
+  /** From the mark. With them, no object is needed. */
+  readonly addresses?: readonly string[] | undefined;
+}
+
 export interface Progress {
   /** `Switchover`: the guest is paused. */
   readonly phase: "Disks" | "Memory" | "Switchover";
@@ -86,7 +92,11 @@ export interface Mechanics {
   offer(guest: Guest): Promise<Offer>;
 
   /** Carries a request to `LiveMoves.answer` of the target, with this node's authenticated name. Rejects with what that throws. */
-  ask(request: Request, limits: Pick<Limits, "network">, signal: AbortSignal): Promise<void>;
+  ask(request: Request, route: Route, signal: AbortSignal): Promise<void>;
+  /** Where a node takes requests, as the objects say. */
+  addressesOf(node: string): readonly string[];
+  /** Target: takes the source's requests at these addresses until the move ends here, whatever is known of the objects. */
+  listen(move: Move, addresses: readonly string[]): Promise<void>;
 
   /**
    * Source: sends disks and memory. Holds the claim on the guest's volumes until `takeBack` or `leave`, and no snapshot resumes the guest meanwhile.

@@ -15,6 +15,9 @@ const DEFECTS = {
   "a complete target gives up by itself": "GIVES_UP_WHEN_COMPLETE",
   "the mark is a write to the API server": "API_IN_PAUSE",
   "the source starts a guest that it has handed over": "STARTS_WITH_MARK",
+  "an agent needs the API server to reach the other": "NEEDS_OBJECTS",
+  "the source forgets its mark while the target waits for its word": "FORGETS_UNTOLD",
+  "a complete target that reaches nobody resumes the guest": "RESUMES_UNTOLD",
   "a recovery does not wait for the target": "RECOVERS_AT_ONCE",
 };
 

@@ -35,5 +35,6 @@ export async function playOnZfs(name: string, program: string, pools: readonly s
   const machine = await Machine.start({ name, purpose: "Storage", secondDisk });
   made.defer(() => machine.end());
   await machine.mountSecondDisk();
-  return (await machine.run(["bash", "-eo", "pipefail", "-c", PLAY, "bash", ...pools], { timeoutMs: 1_200_000 })).stdout;
+  return (await machine.run(["bash", "-eo", "pipefail", "-c", PLAY, "bash", ...pools], { timeoutMs: 1_200_000 }))
+    .stdout;
 }

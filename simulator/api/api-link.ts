@@ -31,6 +31,8 @@ export class ApiLink {
 export interface LinkState {
   /** Requests fail when their time is over, and open watches are silent. */
   readonly cut: boolean;
+  /** The host's network is whole, and carries transfers. */
+  readonly isServerAlone: boolean;
   /** The share of requests that are carried out and whose answer is lost. */
   readonly answersLost: number;
   /** The share of requests that an unhealthy server refuses. */
@@ -41,4 +43,4 @@ export interface LinkState {
   readonly watchLagMs: number;
 }
 
-const GOOD: LinkState = { cut: false, answersLost: 0, failing: 0, delayMs: 0, watchLagMs: 0 };
+const GOOD: LinkState = { cut: false, isServerAlone: false, answersLost: 0, failing: 0, delayMs: 0, watchLagMs: 0 };

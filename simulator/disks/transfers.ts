@@ -50,8 +50,9 @@ export class Transfers {
   /** The transport of one agent. */
   of(access: PoolAccess): Transport {
     const { agent, pool } = access;
+    const identity = { ca: "", cert: "", key: "" };
     return {
-      identity: { current: async () => ({ identity: { ca: "", cert: "", key: "" }, renewed: false }) },
+      identity: { current: async () => ({ identity, renewed: false }), last: async () => identity },
       serve: async (options) => this.#serve(pool.node, { ...options, clock: agent }, agent, options.listen.port),
       connect: ({ node }) => targetOf((...asked) => this.#ask(access, node, ...asked), this.#sending(access, node)),
     };

@@ -3,17 +3,21 @@ import type { Op } from "../scenario.ts";
 
 export interface LiveFault {
   readonly ops: readonly Op[];
+  /** They follow after a third of `seconds`. */
+  readonly soon?: readonly Op[];
   /** They follow after `seconds`. */
   readonly ends?: readonly Op[];
   readonly seconds?: number;
   /** The guest may have to boot. */
   readonly boots?: true;
+  /** The API server stays away for longer than the guest may stand still. */
+  readonly lacksApi?: true;
   /** Afterwards the guest runs on, but a person has to adopt it. */
   readonly needsPerson?: true;
 }
 
 const power = (node: string, on: boolean): Op => ({ op: "node.power", node, on });
-const api = (up: boolean, more: object = {}): Op => ({ op: "api.reach", up, ...more });
+const api = (up: boolean, more: object = {}): Op => ({ op: "api.reach", up, alone: true, ...more });
 const link = (up: boolean): Op => ({ op: "transfer.link", node: "$target", up });
 const lag = (ms: number): Op => ({ op: "api.ails", watch_lag_ms: ms });
 const leader = { op: "leader.crash", seconds: 20, standby: false };
@@ -39,7 +43,7 @@ function ofHost(who: string): Record<string, LiveFault> {
     },
     [`the ${who}'s agent dies`]: { ...agent, seconds: 15 },
     [`the ${who}'s agent restarts without the API server`]: {
-      ...{ ops: [...agent.ops, api(false), ...agent.ends], ends: [api(true)], seconds: 30 },
+      ...{ ops: [...agent.ops, api(false), ...agent.ends], ends: [api(true)], seconds: 30, lacksApi: true },
     },
     [`the ${who}'s agent stalls`]: {
       ops: [{ op: "agent.freeze", node }],
@@ -62,7 +66,11 @@ export function liveFaults(service: string): Record<string, LiveFault> {
     "both lose power": { ops: both(false), ends: both(true), seconds: 20, boots: true },
     "the link breaks": { ops: [link(false)], ends: [link(true)], seconds: 45 },
     "the link and the API server fail": { ops: [link(false), api(false)], ends: [link(true), api(true)], seconds: 20 },
-    "the API server is away": { ops: [api(false)], ends: [api(true)], seconds: 40 },
+    "the API server is away": { ops: [api(false)], ends: [api(true)], seconds: 40, lacksApi: true },
+    "the target loses the API server, and the link for a while": {
+      ops: [api(false, { nodes: ["$target"], controllers: false }), link(false)],
+      ...{ soon: [link(true)], ends: [api(true)], seconds: 30, lacksApi: true },
+    },
     "the leader dies": { ops: [leader] },
     "the leader dies after its next record": { ops: [{ ...leader, after: "setService" }] },
     "the Migration is deleted": { ops: [cancel] },

@@ -62,6 +62,10 @@ async function survives(name, step, guest) {
   assert.ok(starts.at(-1)?.t > restartAt, "it can be restarted");
   if (!FAULTS[name].boots) assert.equal(starts.length, 1, "it has not booted in between");
   assert.equal(final(events).running_on, final(events).node);
+  if (FAULTS[name].lacksApi && STEPS.indexOf(step) >= STEPS.indexOf("paused")) {
+    const back = of(events, "inject").find(({ cmd }) => cmd.op === "api.reach" && cmd.up);
+    assert.ok(of(events, "data.resume")[0]?.t < back.t, "it runs again before the API server does");
+  }
   // From the pause on, either end has all records. Only a guest that has run on a host that is lost can lose some.
   const isPaused = STEPS.indexOf(step) > STEPS.indexOf("flush") && step !== "leave";
   if (isPaused && /^the \w+ (loses power|is reset)/.test(name))
@@ -97,6 +101,9 @@ test("a machine that cannot move live says why, and is restarted only where that
     ["node1", "node2"],
   );
 });
+
+test("a target that restarts without the API server hears of the handover", () =>
+  survives("the target's agent restarts without the API server", "handOver", {}));
 
 const PLANTED = {
   "handover-not-durable": ["the source's agent dies", "leave", /^(guest\.runs-twice|data\.resumed-without)/],

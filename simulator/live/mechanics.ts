@@ -6,6 +6,7 @@ import type {
   Needs,
   Offer,
   Request,
+  Route,
   SendOptions,
 } from "../../agent/migration/index.ts";
 import { type Stamp, type StorageDriver, stampOfRun } from "../../agent/storage/index.ts";
@@ -41,6 +42,7 @@ export class MemoryMechanics implements Mechanics {
   /** All by guest, and all end with the agent. */
   readonly #claims = new Map<string, () => void>();
   readonly #receives = new Set<string>();
+  readonly #awaited = new Set<string>();
   readonly #arrived = new Set<string>();
 
   constructor(options: Options, world: SimulatedGuests, access: PoolAccess) {
@@ -50,7 +52,7 @@ export class MemoryMechanics implements Mechanics {
     world.disks.migrations.peers.set(options.node, {
       agent: world.agent,
       answer: options.answer,
-      knows: (guest) => options.guest(guest) !== undefined,
+      knows: (guest) => options.guest(guest) !== undefined || this.#awaited.has(guest),
       receives: this.#receives,
     });
   }
@@ -64,12 +66,12 @@ export class MemoryMechanics implements Mechanics {
     return { ...HARDWARE, machineTypes: ["q35"], freeMemoryBytes, freeBytes: {}, copies: [] };
   }
 
-  async ask(request: Request, _: unknown, signal: AbortSignal): Promise<void> {
+  async ask(request: Request, { addresses }: Route, signal: AbortSignal): Promise<void> {
     const { agent } = this.#world;
     const { op, move } = request;
     if (op !== "abort") await this.#step(op, move);
-    // An agent that has begun without the API server knows no addresses.
-    const peer = this.#options.guest(move.guest) && this.#peer(move);
+    // An agent that has begun without the API server knows no addresses but those of its mark.
+    const peer = (addresses ?? this.#options.guest(move.guest)) && this.#peer(move);
     if (peer === undefined) {
       await agent.sleep(CONNECT_WITHIN_MS, signal);
       throw new QuorateError("NetworkUnreachable", `node "${move.target}" cannot be reached`);
@@ -84,6 +86,14 @@ export class MemoryMechanics implements Mechanics {
     if (answer.error !== undefined) throw answer.error;
     if (op === "handOver") this.#arrived.add(move.guest);
     if (op === "complete") await this.#step("completed", move);
+  }
+
+  addressesOf(node: string): readonly string[] {
+    return [node];
+  }
+
+  async listen({ guest }: Move, addresses: readonly string[]): Promise<void> {
+    if (addresses.length > 0) this.#awaited.add(guest);
   }
 
   async send(move: Move, guest: Guest, { signal, prepare, onProgress }: SendOptions): Promise<{ pausedAt: number }> {

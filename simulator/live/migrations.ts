@@ -26,7 +26,7 @@ export type Step = (typeof STEPS)[number];
 export interface Peer {
   readonly agent: Process;
   readonly answer: (from: string, request: unknown) => Promise<void>;
-  /** Without the objects, it does not listen. */
+  /** Without the objects, it listens only for a verdict. */
   readonly knows: (guest: string) => boolean;
   /** Guests whose streams it takes. */
   readonly receives: ReadonlySet<string>;
@@ -54,8 +54,9 @@ export class Migrations {
     const repairs = this.#repairs;
     const cast = (ops: unknown = []) =>
       JSON.parse(JSON.stringify(ops).replaceAll("$source", source).replaceAll("$target", target)) as Op[];
-    for (const { ops, ends, seconds = 0 } of due) {
+    for (const { ops, soon, ends, seconds = 0 } of due) {
       for (const op of cast(ops)) this.inject(op);
+      for (const op of cast(soon)) this.inject(op, Math.round((Number(seconds) * 1000) / 3));
       for (const op of cast(ends)) this.inject(op, Number(seconds) * 1000, () => repairs !== this.#repairs);
     }
   }

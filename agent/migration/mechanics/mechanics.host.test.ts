@@ -44,7 +44,11 @@ const STORAGES = {
     start: startZfsFuseHost,
     skip: zfsFuseMissing(),
   },
-  zvols: { storage: (node) => ({ type: "ZFS", dataset: node, volumeFormat: "Block" }), start: privateHost, skip: false },
+  zvols: {
+    storage: (node) => ({ type: "ZFS", dataset: node, volumeFormat: "Block" }),
+    start: privateHost,
+    skip: false,
+  },
 };
 /** lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. */
 const KINDS = process.env.QUORATE_STORAGE === "zvol" ? ["zvols"] : ["btrfs", "zfs-fuse"];

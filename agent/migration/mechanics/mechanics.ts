@@ -3,7 +3,7 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Channel } from "../../replication/index.ts";
 import { stampOfRun, type VolumeRef } from "../../storage/index.ts";
 import { Turns } from "../../turns.ts";
-import type { Limits, Mechanics, Move, Needs, Offer, Request, SendOptions } from "../types.ts";
+import type { Mechanics, Move, Needs, Offer, Request, Route, SendOptions } from "../types.ts";
 import { ArrivingDisks } from "./arriving-disks.ts";
 import { needsOf, offerFor } from "./facts.ts";
 import { incomingOf, knownGuest, type LiveParts, type Setup } from "./parts.ts";
@@ -30,16 +30,19 @@ export class HostMechanics implements Mechanics {
   /** All by guest. */
   readonly #sending = new Map<string, Sending>();
   readonly #receivers = new Map<string, Receiver>();
+  /** The sources whose verdict may come without the API server. */
+  readonly #awaited = new Map<string, string>();
   readonly #turns = new Turns();
 
   constructor(options: HostMechanicsOptions) {
     this.#options = options;
-    options.replication.serveChannels(async (from, { migration, stream }) => {
+    const serve: Parameters<LiveParts["replication"]["serveChannels"]>[0] = async (from, { migration, stream }) => {
       if (stream === undefined) return (channel) => channel.answer((request) => options.answer(from, request));
       const receiver = [...this.#receivers.values()].find(({ move }) => move.uid === migration && move.source === from);
       if (receiver !== undefined) return receiver.stream(stream);
       throw new QuorateError("Aborted", `${options.node} expects no migration ${migration} from ${from}`);
-    });
+    };
+    options.replication.serveChannels(serve, (peer) => [...this.#awaited.values()].includes(peer));
   }
 
   needs(guest: Guest): Promise<Needs> {
@@ -50,15 +53,12 @@ export class HostMechanics implements Mechanics {
     return offerFor(this.#options, guest);
   }
 
-  async ask(request: Request, limits: Pick<Limits, "network">, signal: AbortSignal): Promise<void> {
-    const { guest, uid, target } = request.move;
+  async ask(request: Request, route: Route, signal: AbortSignal): Promise<void> {
+    const { guest, uid } = request.move;
     const sending = this.#sending.get(guest);
     let channel = sending?.idle;
     if (sending !== undefined) sending.idle = undefined;
-    if (channel === undefined) {
-      const client = await this.#options.replication.clientFor(knownGuest(this.#options, guest), target, wayOf(limits));
-      channel = await client.channel({ migration: uid }, signal);
-    }
+    channel ??= await (await this.#client(request.move, route)).channel({ migration: uid }, signal);
     const close = () => channel?.close();
     signal.addEventListener("abort", close);
     try {
@@ -71,6 +71,21 @@ export class HostMechanics implements Mechanics {
       signal.removeEventListener("abort", close);
       close();
     }
+  }
+
+  #client({ guest, target }: Move, { addresses = [], ...way }: Route) {
+    const { replication } = this.#options;
+    if (addresses.length > 0) return replication.clientAt(target, addresses);
+    return replication.clientFor(knownGuest(this.#options, guest), target, wayOf(way));
+  }
+
+  addressesOf(node: string): readonly string[] {
+    return this.#options.replication.addressesOf(node);
+  }
+
+  listen({ guest, source }: Move, addresses: readonly string[]): Promise<void> {
+    this.#awaited.set(guest, source);
+    return this.#options.replication.serveAt(addresses);
   }
 
   async send(move: Move, guest: Guest, options: SendOptions): Promise<{ pausedAt: number }> {
@@ -190,6 +205,7 @@ export class HostMechanics implements Mechanics {
   #takeReceiver({ guest }: Move): Receiver | undefined {
     const receiver = this.#receivers.get(guest);
     this.#receivers.delete(guest);
+    this.#awaited.delete(guest);
     return receiver;
   }
 

@@ -26,7 +26,16 @@ export interface LiveParts {
   readonly media: Pick<GuestMedia, "image" | "seeds">;
   readonly replication: Pick<
     NodeReplication,
-    "abortReceives" | "arrivedLive" | "beforeRunBack" | "claimForMove" | "clientFor" | "sendRunning" | "serveChannels"
+    | "abortReceives"
+    | "addressesOf"
+    | "clientAt"
+    | "serveAt"
+    | "arrivedLive"
+    | "beforeRunBack"
+    | "claimForMove"
+    | "clientFor"
+    | "sendRunning"
+    | "serveChannels"
   >;
 }
 

@@ -1,0 +1,29 @@
+/** Checks the requests of a source. */
+import { count, list, number, record, text, textThat } from "../replication/index.ts";
+import type { Request } from "./types.ts";
+
+const OPS: readonly string[] = ["check", "prepare", "complete", "handOver", "abort"] satisfies Request["op"][];
+
+const head = record({
+  op: textThat((op) => OPS.includes(op)),
+  move: record({
+    // It names files.
+    guest: textThat((name) => /^[a-z0-9-]{1,63}$/.test(name)),
+    ...{ uid: text, source: text, target: text, run: count },
+  }),
+});
+const check = record({
+  needs: record({
+    ...{ machineType: text, qemuVersion: text, accelerator: text, cpuFeatures: list(text), bridges: list(text) },
+    memoryBytes: number,
+    volumes: list(record({ name: text, storageName: text, bytes: number })),
+  }),
+});
+
+/** The mechanics check `setup`. @throws QuorateError ProtocolError */
+export function requestIn(message: unknown): Request {
+  const { op, move } = head(message, "request");
+  if (op === "check") return { op, move, ...check(message, "request") };
+  if (op === "prepare") return { op, move, setup: (message as { setup?: unknown }).setup };
+  return { op, move } as Request;
+}
