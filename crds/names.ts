@@ -9,6 +9,9 @@ export const PROVISIONED_ANNOTATION = "quorate.dev/provisioned";
 /** Annotation of a Cluster, and of the ConfigMap that outlives it: every vmid that a guest of it ever had. */
 export const USED_VMIDS_ANNOTATION = "quorate.dev/used-vmids";
 
+/** Annotation of a Cluster: the SHA-256 fingerprint, in hexadecimal, of a certificate authority that is replaced if the cluster has it. */
+export const RETIRE_AUTHORITY_ANNOTATION = "quorate.dev/retire-authority";
+
 /** Annotation of a Cluster: the vmids that were noted as used last, with the Guests that they are for: `uid=100,uid=101`. */
 export const RESERVED_VMIDS_ANNOTATION = "quorate.dev/reserved-vmids";
 

@@ -1,4 +1,4 @@
-import { CLUSTER_NODES, type ClusterNode, MANAGERS } from "../../crds/index.ts";
+import { CLUSTER_NODES, type ClusterNode, MANAGERS, RETIRE_AUTHORITY_ANNOTATION } from "../../crds/index.ts";
 import {
   CERTIFICATE_SIGNING_REQUESTS,
   type CertificateSigningRequest,
@@ -49,7 +49,8 @@ export function authorityController(options: CertificatesOptions): Controller<ne
     plan: ({ clusters, namespace }, _, __, { authority, newAuthority }) => {
       if (clusters.length === 0) return { work: NOTHING };
       if (authority === undefined) return { needs: ["authority"] };
-      const decided = decideAuthority(namespace, releaseNamespace, authority, newAuthority);
+      const retired = clusters.flatMap(({ metadata }) => metadata.annotations?.[RETIRE_AUTHORITY_ANNOTATION] ?? []);
+      const decided = decideAuthority(namespace, releaseNamespace, authority, newAuthority, retired);
       if ("needs" in decided) return decided;
       return "first" in decided ? { work: decided.first, lookAgainMs: 0 } : { work: decided.work };
     },

@@ -1,4 +1,5 @@
 /** Where the authority of each cluster is kept, and how it is made once. */
+import { X509Certificate } from "node:crypto";
 import { AUTHORITIES, MANAGERS } from "../../crds/index.ts";
 import { apply, CONFIG_MAPS, type ConfigMap, type KubeApi, remove, SECRETS, type Secret } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -40,6 +41,7 @@ export type AuthorityDecision =
 /**
  * Its certificate is published in a ConfigMap; its key stays with the controllers.
  * @param made for when there is none yet
+ * @param retired fingerprints of authorities that are to be replaced
  * @throws QuorateError AuthorityBroken
  */
 export function decideAuthority(
@@ -47,12 +49,14 @@ export function decideAuthority(
   releaseNamespace: string,
   { kept, former, published }: AuthorityRead,
   made: Authority | undefined,
+  retired: readonly string[] = [],
 ): AuthorityDecision {
   const [certEntry, keyEntry] = [`${namespace}.crt`, `${namespace}.key`];
   const [cert, key] = [kept.data[certEntry], kept.data[keyEntry]];
-  if (cert === undefined && key === undefined) {
+  const isRetired = cert !== undefined && retired.some((each) => each === fingerprintOf(text(cert)));
+  if (isRetired || (cert === undefined && key === undefined)) {
     const { "tls.crt": formerCert, "tls.key": formerKey } = former?.data ?? {};
-    const isKnown = formerCert !== undefined && formerKey !== undefined;
+    const isKnown = !isRetired && formerCert !== undefined && formerKey !== undefined;
     if (!isKnown && made === undefined) return { needs: ["newAuthority"] };
     const data = {
       [certEntry]: isKnown ? formerCert : base64(made?.cert ?? ""),
@@ -74,6 +78,10 @@ export function decideAuthority(
     published?.data?.["ca.crt"] === authority.cert ? NOTHING : apply(CONFIG_MAPS, shown, MANAGERS.certificates),
   );
   return { authority, work };
+}
+
+function fingerprintOf(pem: string): string {
+  return new X509Certificate(pem).fingerprint256.replaceAll(":", "").toLowerCase();
 }
 
 function base64(value: string): string {
