@@ -10,7 +10,15 @@ export interface Concern {
 }
 
 /** True is bad. */
-const BAD_WHEN_TRUE = new Set(["Failed", "Error", "QuorumOverridden", "AddressDrift", "StoreWentBack", "StorageInUse"]);
+const BAD_WHEN_TRUE = new Set([
+  "Failed",
+  "Error",
+  "QuorumOverridden",
+  "AddressDrift",
+  "StoreWentBack",
+  "StorageInUse",
+  "Diverged",
+]);
 /** Either value is normal. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
 const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
@@ -27,7 +35,7 @@ export function concerns(view: ClusterView, safeguards: readonly Safeguard[] = [
     ...view.groups,
     ...view.rules,
     ...view.jobs,
-    ...safeguards,
+    ...safeguards.filter((object) => !isSummary(object, safeguards)),
   ];
   return objects.flatMap((object) => {
     const all: readonly Condition[] = object.status?.conditions ?? [];
@@ -36,6 +44,15 @@ export function concerns(view: ClusterView, safeguards: readonly Safeguard[] = [
     const { kind, metadata } = object;
     return (causes.length > 0 ? causes : bad).map((condition) => ({ kind, name: metadata.name, condition }));
   });
+}
+
+/** A Mirror only repeats what its GuestMirrors say, if one of them is not ready. */
+function isSummary({ kind, metadata }: Safeguard, all: readonly Safeguard[]): boolean {
+  const isUnready = (each: Safeguard) =>
+    each.kind === "GuestMirror" &&
+    each.status?.mirrorName === metadata.name &&
+    findCondition(each, "Ready")?.status !== "True";
+  return kind === "Mirror" && all.some(isUnready);
 }
 
 /** A warning when nobody keeps the status true, as when the controllers went off with the hosts. It shows by agents that are called ready, and are all silent. */

@@ -4,23 +4,29 @@ import {
   type BackupPolicy,
   type BackupStore,
   CLUSTER_NODES,
+  CLUSTER_PEERS,
   CLUSTER_UID,
   CLUSTERS,
   type Cluster,
   type ClusterNode,
+  type ClusterPeer,
   COROSYNC_CONFIG,
   DISK_INVENTORIES,
   type DiskInventory,
   FAILOVER_TESTS,
   type FailoverTest,
+  GUEST_MIRRORS,
   GUESTS,
   type Guest,
+  type GuestMirror,
   HA_GROUPS,
   HA_RESOURCES,
   HA_RULES,
   type HAResource,
   MIGRATIONS,
+  MIRRORS,
   type Migration,
+  type Mirror,
   nodeLeaseName,
   REPLICATION_JOBS,
   type ReplicationJob,
@@ -130,10 +136,18 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
 }
 
 /** What protects the data of guests besides replication, and can fail unnoticed. */
-export type Safeguard = BackupStore | BackupPolicy | SnapshotPolicy | FailoverTest;
+export type Safeguard = BackupStore | BackupPolicy | SnapshotPolicy | FailoverTest | ClusterPeer | Mirror | GuestMirror;
 
 export async function readSafeguards(client: Reader, namespace: string): Promise<Safeguard[]> {
-  const types = [BACKUP_STORES, BACKUP_POLICIES, SNAPSHOT_POLICIES, FAILOVER_TESTS];
+  const types = [
+    BACKUP_STORES,
+    BACKUP_POLICIES,
+    SNAPSHOT_POLICIES,
+    FAILOVER_TESTS,
+    CLUSTER_PEERS,
+    MIRRORS,
+    GUEST_MIRRORS,
+  ];
   return (await Promise.all(types.map((type) => listIfServed<Safeguard>(client, type, namespace)))).flatMap(byName);
 }
 

@@ -3,8 +3,8 @@ import { dump } from "js-yaml";
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { type Connection, type ConnectionFlags, connectTo } from "./connection.ts";
 import { harmless, makeHarmless } from "./harmless.ts";
+import type { Look } from "./palette.ts";
 import { palette, wantsColour } from "./palette.ts";
-import type { Look } from "./show-status.ts";
 
 /** What all commands share: the connection, the look of the terminal, and the formats for programs. */
 export const clock: Clock = systemClock;

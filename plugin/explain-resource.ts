@@ -1,7 +1,7 @@
 import { ageOf } from "./age.ts";
 import { isBad } from "./attention.ts";
+import type { Look } from "./palette.ts";
 import { type Palette, paintOfState } from "./palette.ts";
-import type { Look } from "./show-status.ts";
 import { table } from "./table.ts";
 import type { CommandFacts, GuestFacts, HAFacts, WhyReport } from "./why-report.ts";
 

@@ -17,6 +17,7 @@ import { addHostConfig } from "./host-config-command.ts";
 import { addImages } from "./images/command.ts";
 import { addImporting } from "./import/index.ts";
 import { addMigrating } from "./migrate-command.ts";
+import { addMirrors, addPeers, addPromoting } from "./mirrors/index.ts";
 import { addReboot } from "./reboot/index.ts";
 import { addRecoveryPoints } from "./recovery-point-commands.ts";
 import { addReplication } from "./replication-commands.ts";
@@ -78,6 +79,9 @@ export function program(): Command {
     addRecoveryPoints,
     addDisks,
     addBackups,
+    addPeers,
+    addMirrors,
+    addPromoting,
     addSnapshots,
     addUpgrade,
     addConsoles,

@@ -9,6 +9,12 @@ export interface Palette {
   strong(text: string): string;
 }
 
+export interface Look {
+  readonly colours: Palette;
+  /** Columns of the terminal; absent: as wide as it needs. */
+  readonly width?: number | undefined;
+}
+
 export function palette(colour: boolean): Palette {
   const { green, yellow, red, dim, bold } = pc.createColors(colour);
   return { good: green, warn: yellow, bad: red, dim, strong: bold };

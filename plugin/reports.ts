@@ -12,6 +12,7 @@ import {
 import { progressText } from "./age.ts";
 import { concerns, isBad, outOfDate } from "./attention.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "./cluster-view.ts";
+import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports } from "./mirror-reports.ts";
 
 /**
  * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/cli.md describes it.
@@ -22,6 +23,8 @@ export interface StatusReport {
   readonly nodes: readonly NodeReport[];
   readonly guests: readonly GuestReport[];
   readonly replicationJobs: readonly JobReport[];
+  readonly peers: readonly PeerReport[];
+  readonly mirrors: readonly GuestMirrorReport[];
   readonly problems: readonly ProblemReport[];
 }
 
@@ -150,6 +153,8 @@ export function statusReport(view: ClusterView, safeguards: readonly Safeguard[]
     nodes: nodeReports(view),
     guests: guestReports(view),
     replicationJobs: jobReports(view),
+    peers: peerReports(safeguards),
+    mirrors: mirrorReports(safeguards),
     problems: concerns(view, safeguards).map(({ kind, name, condition: { type, status, reason, message } }) => ({
       kind,
       name,

@@ -1,8 +1,7 @@
 import { type Accent, drawText, type Tone } from "../timeline/index.ts";
 import type { FailoverFacts } from "./failover-facts.ts";
 import { failoverPicture } from "./failover-picture.ts";
-import type { Palette } from "./palette.ts";
-import type { Look } from "./show-status.ts";
+import type { Look, Palette } from "./palette.ts";
 
 /** Of an output that is no terminal. */
 const WIDTH = 100;

@@ -1,6 +1,7 @@
 import { ageOf } from "./age.ts";
+import type { Look } from "./palette.ts";
 import type { NodeReport } from "./reports.ts";
-import { type Look, nodeState } from "./show-status.ts";
+import { nodeState } from "./show-status.ts";
 import { table } from "./table.ts";
 
 /** A table that compares the hosts, and below it the problems of each one. */

@@ -1,5 +1,5 @@
+import type { Look } from "./palette.ts";
 import type { FenceCheck } from "./prove.ts";
-import type { Look } from "./show-status.ts";
 
 /** The proof of a fence: one sentence for each step, and the verdict. */
 export function showProof({ name, by, fenceTime, holds, steps }: FenceCheck, { colours }: Look): string {

@@ -1,6 +1,6 @@
 import { findCondition, type RecoveryPoint, type RecoveryPointCause } from "../crds/index.ts";
 import { ageOf, bytes, until } from "./age.ts";
-import type { Look } from "./show-status.ts";
+import type { Look } from "./palette.ts";
 import { table } from "./table.ts";
 
 export const CAUSES: Readonly<Record<RecoveryPointCause, string>> = {

@@ -1,7 +1,8 @@
 import type { ReplicationJob } from "../crds/index.ts";
 import { bytes, duration } from "./age.ts";
+import type { Look } from "./palette.ts";
 import type { JobReport } from "./reports.ts";
-import { jobTable, type Look } from "./show-status.ts";
+import { jobTable } from "./show-status.ts";
 
 /** All jobs of the cluster. */
 export function showJobs(jobs: readonly JobReport[], nowMs: number, look: Look): string {

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ClusterView } from "./cluster-view.ts";
+import type { Look } from "./palette.ts";
 import { palette } from "./palette.ts";
 import { nodeReports, statusReport } from "./reports.ts";
 import { showNodes } from "./show-nodes.ts";
-import { type Look, showStatus } from "./show-status.ts";
+import { showStatus } from "./show-status.ts";
 import { changed, condition, labView } from "./testing/lab.ts";
 
 const NOW = Date.parse("2026-11-21T00:10:00Z");

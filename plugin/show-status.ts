@@ -1,24 +1,21 @@
 import { isInFuture } from "../crds/index.ts";
 import { ageOf, duration, until } from "./age.ts";
-import { type Palette, paintOfState } from "./palette.ts";
+import { type Look, type Palette, paintOfState } from "./palette.ts";
 import type { ClusterReport, GuestReport, JobReport, NodeReport, ProblemReport, StatusReport } from "./reports.ts";
+import { mirrorTable, peerTable } from "./show-mirrors.ts";
 import { type Cell, table } from "./table.ts";
 
-export interface Look {
-  readonly colours: Palette;
-  /** Columns of the terminal; absent: as wide as it needs. */
-  readonly width?: number | undefined;
-}
-
-/** The cluster on one screen: quorum, nodes, guests, replication, and problems. */
+/** The cluster on one screen: quorum, nodes, guests, replication, mirrors, and problems. */
 export function showStatus(status: StatusReport, nowMs: number, look: Look): string {
-  const { cluster, nodes, guests, replicationJobs, problems } = status;
+  const { cluster, nodes, guests, replicationJobs, peers, mirrors, problems } = status;
   const sections = [
     cluster.outOfDate === undefined ? "" : look.colours.bad(`WARNING: ${cluster.outOfDate}`),
     clusterFacts(cluster, look),
     section("nodes", nodeTable(nodes, nowMs, look), look),
     section("guests", guestTable(guests, nowMs, look), look),
     section("replication", jobTable(replicationJobs, nowMs, look), look),
+    section("peers", peerTable(peers, nowMs, look), look),
+    section("mirrors", mirrorTable(mirrors, nowMs, look), look),
     section("problems", problemLines(problems, look), look),
   ];
   return `${sections.filter((text) => text !== "").join("\n\n")}\n`;

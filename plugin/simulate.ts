@@ -13,7 +13,7 @@ import { type ClusterView, readCluster } from "./cluster-view.ts";
 import { clock, type Format, formatOption, show, withConnection } from "./command-line.ts";
 import { objectName } from "./connection.ts";
 import { notFound, usageError } from "./failures.ts";
-import type { Look } from "./show-status.ts";
+import type { Look } from "./palette.ts";
 import { table } from "./table.ts";
 
 export function addSimulating(top: Command): void {

@@ -19,7 +19,7 @@ import { whyReport } from "./why-report.ts";
 export function addViews(top: Command): void {
   top
     .command("status")
-    .description("the cluster on one screen: quorum, nodes, guests, replication, and problems")
+    .description("the cluster on one screen: quorum, nodes, guests, replication, mirrors, and problems")
     .option("-w, --watch", "go on showing it as it changes, until Ctrl-C", false)
     .addOption(formatOption())
     .action(

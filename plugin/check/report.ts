@@ -3,7 +3,7 @@ import ipaddr from "ipaddr.js";
 import type { Finding, HostCheck } from "../../agent/check/index.ts";
 import type { ClusterLink } from "../../crds/index.ts";
 import { usageError } from "../failures.ts";
-import type { Look } from "../show-status.ts";
+import type { Look } from "../palette.ts";
 
 export interface CheckReport {
   /** `ready`: nothing is missing. */

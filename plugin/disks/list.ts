@@ -1,6 +1,6 @@
 import { awaitsImport, type DiskInventory, type DiskReport, type Guest, uidsOf, volumesOf } from "../../crds/index.ts";
 import { ageOf } from "../age.ts";
-import type { Look } from "../show-status.ts";
+import type { Look } from "../palette.ts";
 import { table } from "../table.ts";
 
 export interface ListedDisk extends DiskReport {

@@ -6,7 +6,7 @@ import { ageOf } from "../age.ts";
 import { type Format, formatOption, print, show, withConnection } from "../command-line.ts";
 import { type Connection, objectName } from "../connection.ts";
 import { notFound } from "../failures.ts";
-import type { Look } from "../show-status.ts";
+import type { Look } from "../palette.ts";
 import { table } from "../table.ts";
 import { waitOption } from "../waiting.ts";
 import { clone, createSnapshot, deleteSnapshot, restoreSnapshot, runDrill } from "./actions.ts";

@@ -63,7 +63,27 @@ export interface Overview {
   readonly transfers: readonly Transfer[];
   readonly hosts: readonly Host[];
   readonly links: readonly Link[];
+  readonly peers: readonly Peer[];
   readonly lastFence: { readonly node: string; readonly time: string; readonly guests: number } | undefined;
+}
+
+/** A cluster at another site. */
+export interface Peer {
+  readonly name: string;
+  readonly state: Badge;
+  readonly heardTime: string | undefined;
+  /** How many are mirrored in each direction. */
+  readonly guests: string;
+  /** Of the oldest copy at either site. */
+  readonly dataTime: string | undefined;
+}
+
+/** A guest of a peer, of which this site has a copy. */
+export interface Standby {
+  readonly name: string;
+  readonly peer: string;
+  readonly time: string | undefined;
+  readonly state: Badge;
 }
 
 /** The objects of one kind that have the same thing wrong. */
@@ -119,9 +139,10 @@ export interface GuestRow {
 export interface GuestList {
   readonly kind: "guests";
   readonly guests: readonly GuestRow[];
+  readonly standbys: readonly Standby[];
 }
 
-/** A move, a replication run, a backup or a restore. */
+/** A move, a replication run, a backup, a restore or a promotion. */
 export interface Transfer {
   readonly guest: string;
   readonly what: string;
@@ -139,7 +160,7 @@ export interface EventRow {
   readonly note: string;
 }
 
-/** A copy, a backup, a snapshot or a recovery point. */
+/** A copy, a mirror, a backup, a snapshot or a recovery point. */
 export interface Kept {
   readonly name: string;
   readonly place: string;
@@ -161,6 +182,7 @@ export interface GuestView {
   readonly verdicts: readonly { readonly node: string; readonly data: string; readonly verdict: Badge }[];
   readonly transfers: readonly Transfer[];
   readonly copies: readonly Kept[];
+  readonly mirrors: readonly Kept[];
   readonly backups: readonly Kept[];
   readonly snapshots: readonly Kept[];
   readonly recoveryPoints: readonly Kept[];

@@ -146,6 +146,38 @@ describe("kubectl quorate ui in Chromium", { skip }, () => {
     await sees("Needs a look", ".heading");
   });
 
+  it("shows the other site, and the age of each mirror at both", async () => {
+    const ago = agoOf(Date.now());
+    const mirror = (name, status) => ({
+      kind: "GuestMirror",
+      metadata: { name },
+      spec: { peerName: "west", id: name },
+      status: {
+        mirrorName: "all",
+        epoch: 1,
+        settings: {},
+        conditions: [condition("Ready", "True", "Mirrored")],
+        ...status,
+      },
+    });
+    const peer = { lastContactTime: ago(5), conditions: [condition("Ready", "True", "Connected")] };
+    await putAll(admin, namespace, [
+      { kind: "ClusterPeer", metadata: { name: "west" }, spec: { trustRoots: [] }, status: peer },
+      mirror("web1", { role: "Primary", phase: "Active", dataTime: ago(2 * 86_400) }),
+      mirror("mail", { role: "Standby", phase: "Following", dataTime: ago(4 * 86_400) }),
+    ]);
+    await sees(/MirrorsOn schedule2 guests.*westConnected.*1 to it, 1 from it4d ago/);
+    await status("ClusterPeer", "west", { conditions: [condition("Ready", "False", "NotConnected", "no answer")] });
+    await status("GuestMirror", "web1", { conditions: [condition("Fresh", "False", "Late", "its copy is late")] });
+    await sees(/Other site is not reached.*west: no answer.*Mirror is behind.*web1: its copy is late/, ".problems");
+    await open("guests/web1");
+    await sees(/allto west2d agoBehind/, ".kept");
+    await open("guests");
+    await sees(/Mirrored from other sites.*mailwest4d agoOn schedule/);
+    await controlPlane.kubectl(["delete", "clusterpeers,guestmirrors", "--all", "-n", namespace]);
+    await open("");
+  });
+
   it("forecasts the loss of a host, and takes it into maintenance by keyboard", async () => {
     await page.locator(".host footer a").first().press("Enter");
     await sees(/keeps its quorum.*web1Recoveredn2the last .* are lost/);

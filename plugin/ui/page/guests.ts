@@ -1,6 +1,6 @@
 import { h } from "preact";
 import { useState } from "preact/hooks";
-import type { GuestList, GuestRow, GuestView, Kept } from "../model.ts";
+import type { GuestList, GuestRow, GuestView, Kept, Standby } from "../model.ts";
 import { Console } from "./console.ts";
 import { actionButton, actionButtons } from "./dialog.ts";
 import { eventTable, guestTable, placeOf, problemCard, transferTable } from "./lists.ts";
@@ -13,13 +13,14 @@ const FILTERS: Readonly<Record<string, (guest: GuestRow) => boolean>> = {
   Other: ({ state }) => state.tone === "bad" || state.tone === "warn",
 };
 
-export function Guests({ guests }: GuestList): Content {
+export function Guests({ guests, standbys }: GuestList): Content {
   const [text, setText] = useState("");
   const [filter, setFilter] = useState("All");
   if (guests.length === 0)
     return [
       heading("Guests"),
       el("div.card.empty", el("h2", "No guests yet"), note("Create a machine with kubectl quorate create guest.")),
+      standbyCard(standbys),
     ];
   const words = text.toLowerCase().split(/\s+/);
   const matching = guests.filter(({ name, node = "", address = "", state }) =>
@@ -46,7 +47,16 @@ export function Guests({ guests }: GuestList): Content {
   return [
     heading("Guests", undefined, el("div.actions", el("div.segments", buttons), el("input", search))),
     el("div.card", shown.length === 0 ? note("No guest matches.") : guestTable(shown)),
+    standbyCard(standbys.filter(({ name, peer }) => words.every((word) => `${name} ${peer}`.includes(word)))),
   ];
+}
+
+function standbyCard(standbys: readonly Standby[]): Content {
+  const cells = ({ name, peer, time, state }: Standby) => [name, peer, age(time), badge(state)];
+  return (
+    standbys.length > 0 &&
+    card("Mirrored from other sites", table(["Name", "Primary", "Data from", "State"], standbys, cells))
+  );
 }
 
 const TABS = { "": "Summary", console: "Console", screen: "Screen", events: "Events", yaml: "YAML" };
@@ -71,7 +81,7 @@ function tabOf(view: GuestView, tab: string): Content {
     return h(Console, { key: tab, guest: name, type: tab === "screen" ? "VNC" : "Serial" });
   if (tab === "events") return el("div.card", eventTable(view.events));
   if (tab === "yaml") return el("pre.card", { tabIndex: 0 }, view.yaml);
-  const { problems, reasons, verdicts, transfers, copies, backups, snapshots, recoveryPoints } = view;
+  const { problems, reasons, verdicts, transfers, copies, mirrors, backups, snapshots, recoveryPoints } = view;
   const hosts = table(
     ["Host", "Its data", "Verdict"],
     verdicts,
@@ -94,6 +104,7 @@ function tabOf(view: GuestView, tab: string): Content {
     ),
     transfers.length > 0 && card("Activity", transferTable(transfers, true)),
     keptCard("Copies", "Host", copies, "No other host has a copy. A ReplicationJob or a ReplicationPolicy makes one."),
+    mirrors.length > 0 && keptCard("Mirror", "Peer", mirrors, ""),
     keptCard("Backups", "Store", backups, "It has no backup."),
     keptCard("Snapshots", "Hosts", snapshots, "It has no snapshot."),
     recoveryPoints.length > 0 && keptCard("Recovery points", "Host", recoveryPoints, ""),

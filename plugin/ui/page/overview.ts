@@ -1,10 +1,10 @@
 import type { VNode } from "preact";
-import type { Badge, Host, Link, Overview, Reach } from "../model.ts";
+import type { Badge, Host, Link, Overview, Peer, Reach } from "../model.ts";
 import { problemCard, transferTable } from "./lists.ts";
-import { age, badge, type Content, card, el, heading, hostLink, link, meter, note } from "./parts.ts";
+import { age, badge, type Content, card, el, heading, hostLink, link, meter, note, table } from "./parts.ts";
 
 export function overview(view: Overview, isKnown: boolean): Content {
-  const { name, tiles, problems, transfers, hosts, links, lastFence } = view;
+  const { name, tiles, problems, transfers, hosts, links, peers, lastFence } = view;
   const fence = lastFence && [
     hostLink(lastFence.node),
     " was fenced ",
@@ -30,6 +30,7 @@ export function overview(view: Overview, isKnown: boolean): Content {
           note("Check the hosts with kubectl quorate check, then apply a ClusterNode for each."),
         )
       : el("section.hosts", { "aria-label": "Hosts" }, hosts.map(hostCard)),
+    peers.length > 0 && card("Other sites", peerTable(peers)),
     el(
       "div.below",
       links.length > 0 && card("Cluster network", el("div.links", links.map(matrix)), legend()),
@@ -43,6 +44,17 @@ function verdictOf({ problems, tiles, hosts }: Overview): Badge {
   if (hosts.length === 0) return { text: "No hosts yet", tone: "idle" };
   if (tones.includes("bad")) return { text: "In trouble", tone: "bad" };
   return tones.includes("warn") ? { text: "Needs a look", tone: "warn" } : { text: "Healthy", tone: "good" };
+}
+
+function peerTable(peers: readonly Peer[]): Content {
+  const cells = (peer: Peer) => [
+    peer.name,
+    badge(peer.state),
+    age(peer.heardTime),
+    link("guests", peer.guests),
+    age(peer.dataTime),
+  ];
+  return table(["Peer", "State", "Last heard", "Mirrored guests", "Oldest copy"], peers, cells);
 }
 
 function hostCard({ name, state, cpu, memory, guests, guestCount }: Host): VNode {

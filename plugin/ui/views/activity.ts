@@ -4,6 +4,8 @@ import {
   findCondition,
   hasEnded,
   type Migration,
+  PROMOTIONS,
+  type Promotion,
   RESTORES,
   type ReplicationJob,
   type Restore,
@@ -30,7 +32,11 @@ export async function activity(scene: Scene): Promise<Activity> {
 
 /** Those that are under way first, then the newest. Of each job only the last run is known. */
 export async function transfersOf(scene: Scene): Promise<Transfer[]> {
-  const [backups, restores] = await Promise.all([all(scene, BACKUPS), all(scene, RESTORES)]);
+  const [backups, restores, promotions] = await Promise.all([
+    all(scene, BACKUPS),
+    all(scene, RESTORES),
+    all(scene, PROMOTIONS),
+  ]);
   const { migrations, jobs } = scene.cluster;
   const runs = jobs.filter(({ status }) => status?.state === "Running" || status?.lastRun);
   const found = [
@@ -43,6 +49,7 @@ export async function transfersOf(scene: Scene): Promise<Transfer[]> {
       ),
     ),
     ...backups.map((backup) => ofStore(backup, backup.spec.guestName, `Backup to ${backup.spec.storeName}`)),
+    ...promotions.flatMap(ofPromotion),
     ...runs.map(ofRun),
   ];
   const running = found.filter(({ progress }) => progress !== undefined);
@@ -86,6 +93,20 @@ function ofStore(object: Backup | Restore, guest: string, what: string): Transfe
         : (findCondition(object, "Ready")?.message ?? ""),
     progress: hasEnded(object) ? undefined : meterOf(status.progress),
   };
+}
+
+function ofPromotion({ metadata, spec, status }: Promotion): Transfer[] {
+  return (status?.guests ?? []).map(({ name, phase, message = "", startTime }) => {
+    const isOver = phase === "Completed" || phase === "Failed";
+    return {
+      guest: name,
+      what: `${spec.type} promotion to this site`,
+      state: isOver ? badgeOf(phase) : { text: phase, tone: "busy" },
+      time: startTime ?? status?.completionTime ?? metadata.creationTimestamp,
+      detail: message,
+      progress: isOver ? undefined : meterOf(undefined),
+    };
+  });
 }
 
 function ofRun({ metadata, spec, status = {} }: ReplicationJob): Transfer {

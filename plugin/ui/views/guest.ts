@@ -9,6 +9,7 @@ import { offer } from "../actions.ts";
 import type { Action, Badge, Facts, GuestRow, GuestView, Kept } from "../model.ts";
 import { eventsOf, transfersOf } from "./activity.ts";
 import { guestRows, isElsewhere, isRestorable } from "./guest-rows.ts";
+import { mirrorsOf } from "./mirrors.ts";
 import { problemsOf } from "./problems.ts";
 import { all, badgeOf, byNumber, factsOf, joined, newestFirst, type Scene } from "./scene.ts";
 
@@ -26,7 +27,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
   const isIts = (kind = "", object = "") =>
     kind === "ReplicationJob"
       ? jobs.some((job) => job.name === object)
-      : object === name && /^(Guest|HAResource)$/.test(kind);
+      : object === name && /^(Guest|HAResource|GuestMirror)$/.test(kind);
   const consoleRights = [
     { verb: "create", resource: "consolesessions" },
     { verb: "create", resource: "guests", subresource: "console", name },
@@ -54,6 +55,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
       .sort((a, b) => byNumber(a.node, b.node)),
     transfers: transfers.filter((each) => each.guest === name).slice(0, MOST_TRANSFERS),
     copies,
+    mirrors: mirrorsOf(scene, name),
     ...kept,
     events,
     yaml: [guest, resource]

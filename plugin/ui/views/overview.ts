@@ -5,6 +5,7 @@ import type { Link, Overview, Reach } from "../model.ts";
 import { transfersOf } from "./activity.ts";
 import { guestState, isElsewhere, isRestorable } from "./guest-rows.ts";
 import { hostsOf, isLost } from "./hosts.ts";
+import { mirrorTiles, peersOf } from "./mirrors.ts";
 import { problemsOf } from "./problems.ts";
 import { all, badgeOf, byNumber, counted, joined, type Scene } from "./scene.ts";
 
@@ -16,11 +17,19 @@ export async function overview(scene: Scene): Promise<Overview> {
   return {
     kind: "overview",
     name: scene.status.cluster.name,
-    tiles: [quorumTile(scene), haTile(scene), guestTile(scene), copyTile(scene), await backupTile(scene)],
+    tiles: [
+      quorumTile(scene),
+      haTile(scene),
+      guestTile(scene),
+      copyTile(scene),
+      await backupTile(scene),
+      ...mirrorTiles(scene),
+    ],
     problems: problemsOf(scene),
     transfers: (await transfersOf(scene)).slice(0, MOST_TRANSFERS),
     hosts: hostsOf(scene),
     links: linksOf(scene),
+    peers: peersOf(scene),
     lastFence: fence && { node: fence.node, time: new Date(fence.fencedMs).toISOString(), guests: fence.guests.length },
   };
 }

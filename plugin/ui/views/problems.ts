@@ -32,6 +32,12 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   ],
   "ClusterNode StoragesAvailable": ["bad", "Storage has failed", "Import or repair the pool, or make room in it."],
   Guest: ["bad", "Guest is not ready", "Follow the message. The guest's page says what it waits for.", WHY],
+  "GuestMirror Diverged": [
+    "bad",
+    "Promoted at the other site",
+    "The guest is stopped here. What it wrote since its last run is kept as a recovery point.",
+    "quorate recovery-points",
+  ],
   BackupStore: [
     "bad",
     "Backup store fails",
@@ -87,6 +93,24 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     "Copy is behind",
     "A failover would lose more than planned. Repair what its log names, then run it now.",
     "quorate replication log {}",
+  ],
+  ClusterPeer: [
+    "warn",
+    "Other site is not reached",
+    "Mirrors wait. Check its hosts, the link, TCP port 8474, and that each site trusts the other.",
+    "quorate peer",
+  ],
+  "GuestMirror Fresh": [
+    "warn",
+    "Mirror is behind",
+    "An unplanned promotion would lose more than planned. Repair what the message names.",
+    "quorate mirror",
+  ],
+  GuestMirror: [
+    "warn",
+    "Mirror is not ready",
+    "This passes when a promotion ends. If it lasts, follow the message.",
+    "quorate mirror",
   ],
   BackupPolicy: [
     "warn",
@@ -165,6 +189,7 @@ function problemOf(scene: Scene, key: string, problems: readonly ProblemReport[]
 function pathOf({ status }: Scene, kind: string, name: string): string | undefined {
   if (kind === "ClusterNode") return `hosts/${name}`;
   if (kind === "Guest" || kind === "HAResource") return `guests/${name}`;
+  if (kind === "GuestMirror") return status.guests.some((guest) => guest.name === name) ? `guests/${name}` : "guests";
   const job = kind === "ReplicationJob" ? status.replicationJobs.find((each) => each.name === name) : undefined;
   return job && `guests/${job.guestName}`;
 }

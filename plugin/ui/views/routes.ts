@@ -4,6 +4,7 @@ import { failoverView } from "./failover.ts";
 import { guestView } from "./guest.ts";
 import { guestRows } from "./guest-rows.ts";
 import { hostView } from "./hosts.ts";
+import { standbysOf } from "./mirrors.ts";
 import { overview } from "./overview.ts";
 import type { Scene } from "./scene.ts";
 
@@ -12,7 +13,9 @@ export async function viewAt(path: string, scene: Scene): Promise<View> {
   const [section, name = ""] = path.split("/");
   if (section === "") return overview(scene);
   if (section === "guests")
-    return name === "" ? { kind: "guests", guests: await guestRows(scene) } : guestView(scene, name);
+    return name === ""
+      ? { kind: "guests", guests: await guestRows(scene), standbys: standbysOf(scene) }
+      : guestView(scene, name);
   if (section === "hosts") return hostView(scene, name);
   if (section === "activity") return activity(scene);
   if (section === "failover") return failoverView(scene);

@@ -1,0 +1,3 @@
+export { addMirrors } from "./mirror-command.ts";
+export { addPeers } from "./peer-command.ts";
+export { addPromoting } from "./promote-command.ts";

@@ -1,0 +1,216 @@
+import { type Command, InvalidArgumentError, Option } from "commander";
+import {
+  CLUSTER_PEERS,
+  findCondition,
+  GUEST_MIRRORS,
+  GUESTS,
+  type GuestMirror,
+  MIRRORS,
+  type Mirror,
+  WITHOUT_PEER_ANNOTATION,
+} from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { bytes } from "../age.ts";
+import { findCluster } from "../cluster-view.ts";
+import { clock, type Format, formatOption, print, show, withConnection } from "../command-line.ts";
+import { type Connection, durationOf, objectName } from "../connection.ts";
+import { notFound, usageError } from "../failures.ts";
+import { mirrorReport, mirrorReports, readMirroring } from "../mirror-reports.ts";
+import { printerOn } from "../printer.ts";
+import { objectNames } from "../selection.ts";
+import { mirrorTable } from "../show-mirrors.ts";
+import { answered, type WaitFlags, waitOption } from "../waiting.ts";
+import { wholeNumber } from "./peer-command.ts";
+
+const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
+
+interface FollowFlags extends WaitFlags {
+  readonly wait: boolean;
+}
+
+interface CreateFlags extends FollowFlags {
+  readonly peer?: string;
+  readonly selector?: Record<string, string>;
+  readonly all?: boolean;
+  readonly schedule?: string;
+  readonly interval?: number;
+  readonly bandwidth?: string;
+  readonly keep?: number;
+}
+
+/** `kubectl quorate mirror …`. */
+export function addMirrors(top: Command): void {
+  const mirror = top.command("mirror").description("guests that are mirrored to or from a peer").helpCommand(false);
+  mirror
+    .command("list", { isDefault: true })
+    .description("the mirrored guests, with the role of this site and the age of the copy")
+    .addOption(formatOption())
+    .action(
+      withConnection(async ({ client, namespace }, format: Format) => {
+        await findCluster(client, namespace);
+        const mirrors = mirrorReports(await readMirroring(client, namespace));
+        show(format, { mirrors }, (nowMs, look) => `${mirrorTable(mirrors, nowMs, look) || "no mirrors"}\n`);
+      }),
+    );
+  mirror
+    .command("create")
+    .description("mirror guests to a peer, and follow the first run")
+    .argument("<mirror>", "name of the new Mirror", objectName)
+    .argument("[guests...]", "names of the Guests", objectNames)
+    .option("-l, --selector <labels>", "all Guests with these labels, also later ones, such as tier=web", labelsOf)
+    .option("--all", "all Guests of the cluster, also later ones")
+    .option("--peer <name>", "the ClusterPeer, if there are several", objectName)
+    .option("--schedule <times>", "when they are sent, such as */5 or 22:30 [*/15]")
+    .addOption(
+      new Option("--interval <duration>", "in place of a schedule, such as 30s")
+        .argParser(durationOf)
+        .conflicts("schedule"),
+    )
+    .option("--bandwidth <bytes>", "bytes that each guest may send in a second, such as 50M [no limit]")
+    .option("--keep <count>", "older snapshots that the standby keeps [0]", wholeNumber)
+    .option("--no-wait", "return at once")
+    .addOption(waitOption())
+    .action(withConnection(create));
+  mirror
+    .command("run")
+    .description("send its guests now, whatever the schedule says")
+    .argument("<mirror>", "name of the Mirror", objectName)
+    .option("--no-wait", "return at once")
+    .addOption(waitOption())
+    .action(withConnection(run));
+  mirror
+    .command("confirm-primary")
+    .description("let a guest start that waits for its peer after a restart of this site")
+    .argument("<guest>", "name of the Guest", objectName)
+    .option("--yes", "you know that it was not promoted at the other site", false)
+    .action(withConnection(confirmPrimary));
+}
+
+function labelsOf(text: string): Record<string, string> {
+  const pairs = text.split(",").map((pair) => /^([^=!]+)=([^=]*)$/.exec(pair)?.slice(1));
+  if (pairs.every((pair) => pair !== undefined)) return Object.fromEntries(pairs);
+  throw new InvalidArgumentError("write LABEL=VALUE, joined by commas. For other selectors, apply a Mirror.");
+}
+
+async function create(at: Connection, name: string, guests: readonly string[], flags: CreateFlags): Promise<void> {
+  const { client, namespace } = at;
+  const { selector, all, schedule, interval, bandwidth, keep } = flags;
+  if ([guests.length > 0, selector, all].filter(Boolean).length !== 1)
+    throw usageError("after the name of the Mirror, name the Guests, or choose them with -l or with --all");
+  const peers = (await client.list(CLUSTER_PEERS, { namespace })).items.map(({ metadata }) => metadata.name);
+  const peerName = flags.peer ?? (peers.length === 1 ? peers[0] : undefined);
+  if (peers.length === 0) throw usageError(`${namespace} has no ClusterPeer; run kubectl quorate peer pair`);
+  if (peerName === undefined || !peers.includes(peerName))
+    throw usageError(`choose a peer with --peer: ${peers.join(", ")}`);
+  const known = new Set((await client.list(GUESTS, { namespace })).items.map(({ metadata }) => metadata.name));
+  for (const guest of guests) if (!known.has(guest)) throw notFound("Guest", "guests", guest, namespace);
+  const spec = {
+    ...{ peerName, schedule, bandwidth, runNow: now() },
+    ...(guests.length > 0 ? { guestNames: [...new Set(guests)] } : { guestSelector: { matchLabels: selector } }),
+    ...(interval !== undefined && { intervalSeconds: Math.round(interval / 1000) }),
+    ...(keep !== undefined && { retention: { target: { last: keep } } }),
+  };
+  const mirror = await client.create(MIRRORS, { metadata: { namespace, name }, spec } as Mirror, AS_PLUGIN);
+  print(`Mirror ${name} created: its guests are sent to ${peerName}\n`);
+  if (flags.wait) await follow(at, mirror, flags);
+}
+
+async function run(at: Connection, name: string, flags: FollowFlags): Promise<void> {
+  const { client, namespace } = at;
+  if ((await client.get(MIRRORS, { namespace, name })) === undefined) {
+    const guest = (await guestsOf(at, name))[0];
+    if (guest === undefined) throw notFound("Mirror", "mirrors", name, namespace);
+    throw usageError(`Mirror "${name}" is at ${guest.spec.peerName}; run this there, also while its guests run here`);
+  }
+  const mirror = await client.mergePatch(MIRRORS, { namespace, name }, { spec: { runNow: now() } }, AS_PLUGIN);
+  print(`${name}: asked to run now\n`);
+  if (flags.wait) await follow(at, mirror, flags);
+}
+
+/** Until each guest was sent for this `runNow`, or has failed since. @throws QuorateError RunFailed, NothingSelected */
+async function follow(at: Connection, { metadata, spec }: Mirror, { timeout }: WaitFlags): Promise<void> {
+  const { name, generation = 0 } = metadata;
+  const printer = printerOn(process.stdout);
+  const ended = new Map<string, boolean>();
+  const before = new Map((await guestsOf(at, name)).map((guest) => [guest.metadata.name, guest.status]));
+  await answered(at, { object: `mirror/${name}`, timeout }, async () => {
+    const mirror = await at.client.get(MIRRORS, { namespace: at.namespace, name });
+    if (mirror === undefined) throw new QuorateError("Aborted", `Mirror "${name}" was deleted`);
+    if ((mirror.status?.observedGeneration ?? 0) < generation) return undefined;
+    const count = mirror.status?.guests ?? 0;
+    if (count === 0) throw new QuorateError("NothingSelected", `${name}: ${findCondition(mirror, "Ready")?.message}`);
+    const guests = await guestsOf(at, name);
+    for (const guest of guests.filter((each) => !ended.has(each.metadata.name))) {
+      const outcome = outcomeOf(guest, spec.runNow ?? "", before.get(guest.metadata.name));
+      if (outcome === undefined) continue;
+      ended.set(guest.metadata.name, outcome.isSent);
+      printer.line(`${guest.metadata.name}: ${outcome.text}`);
+    }
+    const waiting = guests.filter((guest) => !ended.has(guest.metadata.name)).map(mirrorReport);
+    const shown = waiting.find(({ message }) => message?.startsWith("sending")) ?? waiting[0];
+    if (shown !== undefined) printer.progress(`${shown.name}: ${shown.message ?? "waits for its run"}`);
+    return (waiting.length === 0 && guests.length >= count) || undefined;
+  });
+  const failed = [...ended].filter(([, isSent]) => !isSent).map(([guest]) => guest);
+  if (failed.length > 0)
+    throw new QuorateError("RunFailed", `not sent: ${failed.join(", ")}. The Mirror goes on trying`);
+}
+
+function outcomeOf({ spec, status = {} }: GuestMirror, runNow: string, before: GuestMirror["status"]) {
+  const { role, sent, transfer, peer, dataTime = "" } = status;
+  const refusal = status.refusal ?? peer?.refusal;
+  if (refusal !== undefined) return { isSent: false, text: `refused: ${refusal}` };
+  // A standby sees no runs, only their data. These have whole seconds.
+  if (role === "Standby")
+    return peer?.settings?.runNow === runNow &&
+      dataTime !== before?.dataTime &&
+      Date.parse(dataTime) > Date.parse(runNow) - 1000
+      ? { isSent: true, text: `received from ${spec.peerName}` }
+      : undefined;
+  if (sent?.runNow === runNow)
+    return { isSent: true, text: `sent ${bytes(sent.bytes ?? 0)}${sent.full ? ", in full" : " of changes"}` };
+  const isNew = before?.transfer?.state !== "Failed" || before.transfer.startTime !== transfer?.startTime;
+  return transfer?.state === "Failed" && isNew
+    ? { isSent: false, text: `${transfer.reason}: ${transfer.message}` }
+    : undefined;
+}
+
+async function guestsOf({ client, namespace }: Connection, mirror: string): Promise<GuestMirror[]> {
+  return (await client.list(GUEST_MIRRORS, { namespace })).items.filter(({ status }) => status?.mirrorName === mirror);
+}
+
+async function confirmPrimary(
+  { client, namespace }: Connection,
+  name: string,
+  { yes }: { yes: boolean },
+): Promise<void> {
+  const mirror = await client.get(GUEST_MIRRORS, { namespace, name });
+  if (mirror === undefined) throw notFound("GuestMirror", "guestmirrors", name, namespace);
+  const { metadata, spec, status = {} } = mirror;
+  if (status.role === "Standby")
+    throw new QuorateError(
+      "NoConsentNeeded",
+      `${spec.peerName} is the primary of ${name}; kubectl quorate promote brings it here`,
+    );
+  if (status.clearance !== undefined || status.contactRequest === undefined)
+    throw new QuorateError(
+      "NoConsentNeeded",
+      `${name} does not wait for ${spec.peerName}; see kubectl quorate why ${name} -n ${namespace}`,
+    );
+  if (!yes)
+    throw usageError(
+      `if ${name} was promoted at ${spec.peerName}, it will run at both sites until they hear each other. Ask the people there, and confirm with --yes`,
+    );
+  const annotations = { [WITHOUT_PEER_ANNOTATION]: status.contactRequest };
+  await client.mergePatch(
+    GUEST_MIRRORS,
+    { namespace, name },
+    { metadata: { uid: metadata.uid, annotations } },
+    AS_PLUGIN,
+  );
+  print(`${name} may start without an answer from ${spec.peerName}, this time\n`);
+}
+
+function now(): string {
+  return new Date(clock.wallMs()).toISOString();
+}

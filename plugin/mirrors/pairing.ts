@@ -1,0 +1,242 @@
+/** Pairs two clusters, and changes what they trust. */
+import {
+  CLUSTER_PEERS,
+  CLUSTERS,
+  type Cluster,
+  type ClusterPeer,
+  findCondition,
+  type PeerAcceptance,
+  type PeerPrivilege,
+  RETIRE_AUTHORITY_ANNOTATION,
+} from "../../crds/index.ts";
+import { ConflictError } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { findCluster } from "../cluster-view.ts";
+import { print } from "../command-line.ts";
+import type { Connection } from "../connection.ts";
+import { notFound, usageError } from "../failures.ts";
+import { fingerprintsOf, shortFingerprint } from "../fingerprints.ts";
+import { answered, type WaitFlags } from "../waiting.ts";
+import { encodeToken, type Token } from "./token.ts";
+
+const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
+
+/** The name of a storage or a bridge at this site, and at the peer. */
+export type NamePair = readonly [here: string, there: string];
+
+/** What is left out stays as it is. */
+export interface PairFlags extends WaitFlags {
+  readonly address?: readonly string[];
+  readonly peerAddress?: readonly string[];
+  readonly token?: Token;
+  readonly as?: string;
+  readonly guests?: readonly string[];
+  readonly storage?: readonly NamePair[];
+  readonly bridge?: readonly NamePair[];
+  readonly room?: string;
+  readonly copies?: number;
+  readonly allow?: readonly PeerPrivilege[];
+  readonly replace?: boolean;
+  readonly wait: boolean;
+}
+
+/** A cluster, and the name of its ClusterPeer for the other one. */
+interface Side extends Connection {
+  readonly name: string;
+}
+
+interface Wanted {
+  readonly addresses?: readonly string[] | undefined;
+  readonly trustRoots?: readonly string[] | undefined;
+  readonly accept?: Partial<Record<keyof PeerAcceptance, unknown>>;
+}
+
+/** With the credentials of both sites. Each accepts the same from the other, so that guests can come back. */
+export async function pairBoth(here: Side, other: Connection, flags: PairFlags): Promise<void> {
+  const [ours, theirs] = await Promise.all([clusterOf(here), clusterOf(other)]);
+  if (ours.metadata.uid === theirs.metadata.uid)
+    throw usageError("the peer is this cluster itself; name another with --peer-context or --peer-namespace");
+  for (const [name, its] of flags.storage ?? []) {
+    const types = [storageType(ours, name, "this site"), storageType(theirs, its, here.name)];
+    if (types[0] !== types[1])
+      throw usageError(
+        `storage ${name} is ${types[0]}, and ${its} at ${here.name} is ${types[1]}; pair those of one type`,
+      );
+  }
+  const there = { ...other, name: flags.as ?? (await partnerOf(here, other))?.metadata.name ?? ours.metadata.name };
+  const sides = [
+    { side: here, wanted: { addresses: flags.peerAddress, accept: acceptance(flags, 0) } },
+    { side: there, wanted: { addresses: flags.address, accept: acceptance(flags, 1) } },
+  ];
+  const before = await Promise.all(sides.map(({ side }) => find(side)));
+  if (sides.every(({ wanted }, index) => (wanted.addresses ?? before[index]?.spec.addresses ?? []).length === 0))
+    throw usageError("neither site could reach the other; give --peer-address, --address, or both");
+  const published = await Promise.all(sides.map(({ side }) => publishedRoots(side)));
+  for (const [index, { side, wanted }] of sides.entries())
+    await check(side, { ...wanted, trustRoots: published[1 - index] ?? [] }, flags.replace);
+  for (const { side, wanted } of sides) await put(side, wanted);
+  const [ourRoots, theirRoots] = await Promise.all([localRoots(here, flags), localRoots(there, flags)]);
+  await put(here, { trustRoots: theirRoots });
+  await put(there, { trustRoots: ourRoots });
+  print(`ClusterPeer ${here.name} is here, and ClusterPeer ${there.name} at the other site\n`);
+  if (flags.wait) for (const side of [here, there]) await untilConnected(side, flags);
+}
+
+/** With the credentials of this site alone. It takes the peer's token, if there is one yet, and prints its own. */
+export async function pairByToken(here: Side, flags: PairFlags): Promise<void> {
+  const { token } = flags;
+  const cluster = await clusterOf(here);
+  for (const [name] of flags.storage ?? []) storageType(cluster, name, "this site");
+  const addresses = flags.peerAddress ?? (token?.addresses.length ? token.addresses : undefined);
+  const wanted = { addresses, trustRoots: token?.trustRoots, accept: acceptance(flags, 0) };
+  const isNew = (await find(here)) === undefined;
+  await check(here, wanted, flags.replace);
+  await put(here, wanted);
+  if (token !== undefined) print(`ClusterPeer ${here.name} trusts ${fingerprintText(token.trustRoots)}\n`);
+  // Who has a ClusterPeer already has handed over a token before.
+  if (token === undefined || isNew) printToken(await localRoots(here, flags), flags.address ?? [], "");
+  else if (flags.wait) await untilConnected(here, flags);
+}
+
+/** Gives this cluster a new authority, and the peer its certificate. */
+export async function rotate(here: Side, other: Connection | undefined, flags: WaitFlags): Promise<void> {
+  const { client, namespace } = here;
+  await existing(here);
+  const [retired = ""] = fingerprintsOf(await localRoots(here, flags));
+  const partner = other && (await partnerOf(here, other));
+  if (other !== undefined && partner === undefined)
+    throw new QuorateError("OtherCluster", `the other site has no ClusterPeer that trusts this one; run "peer pair"`);
+  const there = other && partner && { ...other, name: partner.metadata.name };
+  // Without the right to finish, the sites would stay apart.
+  if (there !== undefined) await check(there, {}, true);
+  const { name, uid } = (await clusterOf(here)).metadata;
+  const metadata = { uid, annotations: { [RETIRE_AUTHORITY_ANNOTATION]: retired } };
+  await client.mergePatch(CLUSTERS, { namespace, name }, { metadata }, AS_PLUGIN);
+  const trustRoots = await localRoots(here, flags, retired);
+  print(`this cluster has a new authority, ${fingerprintText(trustRoots)}\n`);
+  const others = (await client.list(CLUSTER_PEERS, { namespace })).items.map((peer) => peer.metadata.name);
+  for (const peer of others.filter((each) => each !== here.name))
+    print(`${peer} needs it too: kubectl quorate peer pair ${peer} --replace -n ${namespace}\n`);
+  if (there === undefined) return printToken(trustRoots, [], " --replace");
+  await put(there, { trustRoots });
+  print(`${here.name} trusts it, and not the old one\n`);
+}
+
+export async function revoke(here: Side): Promise<void> {
+  await existing(here);
+  await put(here, { trustRoots: [] });
+  print(`${here.name} is cut off. Guests and copies stay as they are; "peer pair" trusts it again\n`);
+}
+
+function acceptance(flags: PairFlags, own: 0 | 1): NonNullable<Wanted["accept"]> {
+  const mapped = (pairs: readonly NamePair[] | undefined) =>
+    pairs?.map((pair) => ({ from: pair[1 - own], to: pair[own] }));
+  const { guests: guestNames, room, copies, allow: privileges } = flags;
+  return { guestNames, storages: mapped(flags.storage), bridges: mapped(flags.bridge), room, copies, privileges };
+}
+
+function storageType({ spec }: Cluster, name: string, site: string): string {
+  const storage = spec.storages?.find((each) => each.name === name);
+  if (storage !== undefined) return storage.type;
+  throw usageError(
+    `${site} has no storage "${name}"; it has ${spec.storages?.map((each) => each.name).join(", ") || "none"}`,
+  );
+}
+
+/** Changes nothing. The API server checks the fields and the user's rights. @throws QuorateError OtherCluster, Usage; ApiError */
+async function check(side: Side, wanted: Wanted, mayReplace = false): Promise<void> {
+  const { client, namespace, name } = side;
+  const offered = fingerprintsOf(wanted.trustRoots);
+  const isOffered = (roots: readonly string[] | undefined) =>
+    fingerprintsOf(roots).some((each) => offered.includes(each));
+  const { items } = await client.list(CLUSTER_PEERS, { namespace });
+  for (const { metadata, spec, status } of items) {
+    if (isOffered(status?.localTrustRoots)) throw usageError("this token is of this site; give it to the other one");
+    if (metadata.name !== name && isOffered(spec.trustRoots))
+      throw new QuorateError("OtherCluster", `that cluster is ClusterPeer "${metadata.name}" already; use this name`);
+    const isOther = wanted.trustRoots !== undefined && spec.trustRoots.length > 0 && !isOffered(spec.trustRoots);
+    if (metadata.name === name && isOther && !mayReplace)
+      throw new QuorateError(
+        "OtherCluster",
+        `ClusterPeer "${name}" trusts another authority, ${fingerprintText(spec.trustRoots)}. If that was rotated, add --replace; for another cluster, choose another name`,
+      );
+  }
+  await client.create(CLUSTER_PEERS, draftOf(side, wanted), { ...AS_PLUGIN, dryRun: true }).catch((error: unknown) => {
+    if (!(error instanceof ConflictError)) throw error;
+  });
+}
+
+function draftOf({ namespace, name }: Side, wanted: Wanted): ClusterPeer {
+  return { metadata: { namespace, name }, spec: { ...wanted, trustRoots: wanted.trustRoots ?? [] } } as ClusterPeer;
+}
+
+async function put(side: Side, spec: Wanted): Promise<void> {
+  const { client, namespace, name } = side;
+  if ((await find(side)) === undefined) await client.create(CLUSTER_PEERS, draftOf(side, spec), AS_PLUGIN);
+  else await client.mergePatch(CLUSTER_PEERS, { namespace, name }, { spec }, AS_PLUGIN);
+}
+
+function clusterOf({ client, namespace }: Connection): Promise<Cluster> {
+  return findCluster(client, namespace);
+}
+
+function find({ client, namespace, name }: Side): Promise<ClusterPeer | undefined> {
+  return client.get(CLUSTER_PEERS, { namespace, name });
+}
+
+async function existing(side: Side): Promise<ClusterPeer> {
+  const peer = await find(side);
+  if (peer === undefined) throw notFound("ClusterPeer", "clusterpeers", side.name, side.namespace);
+  return peer;
+}
+
+/** Undefined while the cluster has no ClusterPeer. */
+async function publishedRoots({ client, namespace }: Connection): Promise<string[] | undefined> {
+  const { items } = await client.list(CLUSTER_PEERS, { namespace });
+  return items.find(({ status }) => status?.localTrustRoots)?.status?.localTrustRoots;
+}
+
+/** The ClusterPeer at the other site that stands for this one. A rotation or a revocation breaks only one direction of their trust. */
+async function partnerOf(here: Side, { client, namespace }: Connection): Promise<ClusterPeer | undefined> {
+  const ours = await find(here);
+  const overlap = (a?: readonly string[], b?: readonly string[]) =>
+    fingerprintsOf(a).some((each) => fingerprintsOf(b).includes(each));
+  const { items } = await client.list(CLUSTER_PEERS, { namespace });
+  const trusting = items.find(({ spec }) => overlap(spec.trustRoots, ours?.status?.localTrustRoots));
+  const [only] = items;
+  return (
+    trusting ?? (items.length === 1 && overlap(only?.status?.localTrustRoots, ours?.spec.trustRoots) ? only : undefined)
+  );
+}
+
+function localRoots(side: Side, { timeout }: WaitFlags, retired?: string): Promise<string[]> {
+  const left = "The controllers publish the trust root: check that they run, and repeat the command";
+  return answered(side, { object: `clusterpeer/${side.name}`, timeout, left }, async () => {
+    const roots = (await existing(side)).status?.localTrustRoots ?? [];
+    return roots.length === 0 || fingerprintsOf(roots).some((each) => each === retired) ? undefined : roots;
+  });
+}
+
+async function untilConnected(side: Side, { timeout }: WaitFlags): Promise<void> {
+  let said = "";
+  const left = "The agents go on trying: check the addresses, and that TCP port 8474 is open";
+  await answered(side, { object: `clusterpeer/${side.name}`, timeout, left }, async () => {
+    const peer = await existing(side);
+    const ready = peer.status?.observedGeneration === peer.metadata.generation && findCondition(peer, "Ready");
+    if (!ready) return undefined;
+    const line = `${side.name}: ${ready.status === "True" ? "connected" : ready.message}\n`;
+    if (line !== said) print(line);
+    said = line;
+    return ready.status === "True" || undefined;
+  });
+}
+
+function printToken(trustRoots: readonly string[], addresses: readonly string[], flags: string): void {
+  const token = encodeToken({ trustRoots, addresses });
+  print(`This site is ${fingerprintText(trustRoots)}. At the other site, with its name for this one:\n\n`);
+  print(`kubectl quorate peer pair NAME${flags} --token ${token}\n`);
+}
+
+function fingerprintText(roots: readonly string[]): string {
+  return fingerprintsOf(roots).map(shortFingerprint).join(", ");
+}

@@ -1,0 +1,126 @@
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { PeerPrivilege } from "../../crds/index.ts";
+import { findCluster } from "../cluster-view.ts";
+import { type Format, formatOption, oneOf, show, withConnection } from "../command-line.ts";
+import { type Connection, type ConnectionFlags, connectTo, objectName, timeoutOption } from "../connection.ts";
+import { usageError } from "../failures.ts";
+import { peerReports, readMirroring } from "../mirror-reports.ts";
+import { peerTable } from "../show-mirrors.ts";
+import type { WaitFlags } from "../waiting.ts";
+import { type NamePair, type PairFlags, pairBoth, pairByToken, revoke, rotate } from "./pairing.ts";
+import { decodeToken } from "./token.ts";
+
+interface PeerFlags {
+  readonly peerContext?: string;
+  readonly peerKubeconfig?: string;
+  readonly peerNamespace?: string;
+}
+
+const OF_PEER = ["peerContext", "peerKubeconfig", "peerNamespace"];
+
+/** `kubectl quorate peer …`. */
+export function addPeers(top: Command): void {
+  const peer = top.command("peer").description("the clusters at other sites").helpCommand(false);
+  peer
+    .command("list", { isDefault: true })
+    .description("the peers, and whether they are reached")
+    .addOption(formatOption())
+    .action(
+      withConnection(async ({ client, namespace }, format: Format) => {
+        await findCluster(client, namespace);
+        const peers = peerReports(await readMirroring(client, namespace));
+        show(format, { peers }, (nowMs, look) => `${peerTable(peers, nowMs, look) || "no peers"}\n`);
+      }),
+    );
+  addPairing(peer);
+  withPeerFlags(peer.command("rotate"))
+    .description("give this cluster a new authority, and a peer its certificate; transfers pause meanwhile")
+    .argument("<peer>", "name of the ClusterPeer", objectName)
+    .action(
+      withConnection((here, name: string, flags: PeerFlags & WaitFlags) =>
+        rotate({ ...here, name }, otherSite(here, flags, top), flags),
+      ),
+    );
+  peer
+    .command("revoke")
+    .description("stop trusting a peer: its connections end, and new ones are refused")
+    .argument("<peer>", "name of the ClusterPeer", objectName)
+    .action(withConnection((here, name: string) => revoke({ ...here, name })));
+}
+
+function addPairing(peer: Command): void {
+  withPeerFlags(peer.command("pair"))
+    .description("pair with another cluster, by its kubeconfig context or by tokens, or change what is accepted")
+    .argument("<peer>", "what the other site is called here: the name of its ClusterPeer", objectName)
+    .option("--as <name>", "what this site is called there [the name of the Cluster]", objectName)
+    .addOption(new Option("--token <token>", "what this command has printed there").conflicts([...OF_PEER, "as"]))
+    .option("--replace", "trust it, although its authority is not the one that was trusted before")
+    .option(
+      "--peer-address <addresses>",
+      "where this site reaches its hosts, such as 192.0.2.1,192.0.2.2",
+      listOf(String),
+    )
+    .option("--address <addresses>", "where it reaches the hosts here; one direction is enough", listOf(String))
+    .option("--guests <names>", "accept these guests, such as web1,db-* or *", listOf(String))
+    .option("--storage <here=there>", "accept volumes on these storages; one name if it is the same", listOf(namePair))
+    .option(
+      "--bridge <here=there>",
+      "bridges that promoted guests may use; one name if it is the same",
+      listOf(namePair),
+    )
+    .option("--room <bytes>", "accept copies of this size in all, such as 500Gi [no limit]")
+    .option("--copies <count>", "nodes that hold each copy, from 1 to 3 [1]", wholeNumber)
+    .option(
+      "--allow <privileges>",
+      `what guests may have: ${PeerPrivilege.join(", ")}`,
+      listOf(oneOf(...PeerPrivilege)),
+    )
+    .option("--no-wait", "do not wait until the agents are connected")
+    .action(
+      withConnection(async (here, name: string, given: PeerFlags & Omit<PairFlags, "token"> & { token?: string }) => {
+        const { token, ...flags } = given;
+        const other = otherSite(here, flags, peer);
+        if (other !== undefined) return pairBoth({ ...here, name }, other, flags);
+        if (flags.as !== undefined)
+          throw usageError("--as needs --peer-context, --peer-kubeconfig or --peer-namespace");
+        return pairByToken({ ...here, name }, { ...flags, ...(token !== undefined && { token: decodeToken(token) }) });
+      }),
+    );
+}
+
+function withPeerFlags(command: Command): Command {
+  return command
+    .option("--peer-context <name>", "context of the kubeconfig for the other site")
+    .option("--peer-kubeconfig <file>", "kubeconfig for the other site [that for this one]")
+    .option("--peer-namespace <name>", "namespace of the other cluster [as here]", objectName)
+    .addOption(timeoutOption("longest wait, such as 2m", "2m"));
+}
+
+function otherSite(here: Connection, flags: PeerFlags, command: Command): Connection | undefined {
+  const { peerContext, peerKubeconfig, peerNamespace } = flags;
+  if ((peerContext ?? peerKubeconfig ?? peerNamespace) === undefined) return undefined;
+  const { context: own, ...common } = command.optsWithGlobals() as ConnectionFlags;
+  const context = peerContext ?? (peerKubeconfig === undefined ? own : undefined);
+  return connectTo({
+    ...common,
+    ...(peerKubeconfig !== undefined && { kubeconfig: peerKubeconfig }),
+    ...(context !== undefined && { context }),
+    namespace: peerNamespace ?? here.namespace,
+  });
+}
+
+/** For an option that takes commas, and may be repeated. */
+function listOf<T>(parse: (text: string) => T): (text: string, before?: readonly T[]) => T[] {
+  return (text, before = []) => [...before, ...text.split(",").filter(Boolean).map(parse)];
+}
+
+function namePair(text: string): NamePair {
+  const [here = "", there = here, ...more] = text.split("=");
+  if (here === "" || there === "" || more.length > 0) throw new InvalidArgumentError("write NAME, or HERE=THERE.");
+  return [here, there];
+}
+
+export function wholeNumber(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("use a whole number.");
+}
