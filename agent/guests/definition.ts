@@ -1,5 +1,6 @@
 import { bytesOf, type Guest, stateVolumes, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { idMapOf } from "./container/index.ts";
 import type { GuestDefinition, GuestProcess } from "./driver.ts";
 import { SHAPES } from "./shapes.ts";
 
@@ -22,7 +23,7 @@ export function guestProcess(guest: Guest, namespace: string): GuestProcess | un
 
 /** The drivers' view of a guest. @throws QuorateError class user for what this version can't run. */
 export function guestDefinition(guest: Guest, namespace: string): GuestDefinition {
-  const { machine, resources } = guest.spec;
+  const { machine, container, resources } = guest.spec;
   const { name, uid } = guest.metadata;
   const vmid = vmidOf(guest);
   const mayClone = guest.spec.template === undefined ? {} : { mayClone: true as const };
@@ -31,6 +32,7 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
     ...(bootOrder === undefined ? {} : { bootOrder }),
     ...(bus === undefined ? {} : { bus }),
     ...(image === undefined ? {} : { image }),
+    ...(container && { fileSystem: { idMap: idMapOf(container) } }),
     ...(Object.values(stateVolumes(machine)).includes(volume) ? { isState: true as const } : mayClone),
   }));
   const common = { vmid, cpus: resources.cpu, memoryBytes: bytesOf(resources.memory), volumes };

@@ -1,5 +1,5 @@
 import type { Guest, GuestHardware, GuestVolume } from "../../crds/index.ts";
-import type { VolumeRef } from "../storage/index.ts";
+import type { FileSystem, VolumeRef } from "../storage/index.ts";
 import type { ConsoleAccess } from "./console-access.ts";
 import type { GuestKey } from "./names.ts";
 
@@ -19,6 +19,8 @@ export interface VolumeDefinition extends VolumeRef, Pick<GuestVolume, "bootOrde
   readonly isState?: true;
   /** Other guests are likely to begin with the same image, so they may share its blocks. */
   readonly mayClone?: true;
+  /** It is a file system, and no disk. */
+  readonly fileSystem?: FileSystem;
 }
 
 /** The full definition of a guest for its host. Only its driver reads `spec`. */

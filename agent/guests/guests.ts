@@ -178,7 +178,7 @@ export class Guests {
   async provision(guest: GuestDefinition, fresh: ReadonlySet<string>): Promise<void> {
     const { storage, image: resolve = imageFile } = this.#options;
     const refs = guest.volumes.filter(({ volume }) => fresh.has(volume));
-    const kind = guest.driver === "LXC" ? "Archive" : "Disk";
+    const kind = refs.some(({ fileSystem }) => fileSystem) ? "Archive" : "Disk";
     const images: (string | undefined)[] = [];
     for (const { volume, image } of refs) {
       const content = image === undefined ? await this.#driver(guest).content?.(guest, volume) : { image };
@@ -188,6 +188,7 @@ export class Guests {
       const image = images[i];
       await storageOf(guest, ref, storage).ensureVolume(ref, {
         sizeBytes: ref.sizeBytes,
+        ...(ref.fileSystem && { fileSystem: ref.fileSystem }),
         ...(image === undefined ? {} : { image, ...(ref.mayClone && { mayClone: true }) }),
         ...(guest.uid === undefined ? {} : { guest: guest.uid }),
       });

@@ -20,7 +20,7 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
   const disks: Disk[] = [];
   for (const ref of guest.volumes) {
     const storage = storageOf(guest, ref, find);
-    const active = await storage.activate(ref, guest.uid);
+    const active = await storage.activate(ref, guest.uid, ref.fileSystem);
     // A volume that cannot grow must not keep its guest from starting; the driver reports it.
     if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
     disks.push(await diskAt(host, ref.volume, active));

@@ -104,6 +104,13 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
       (r) => `lxc.idmap = ${kind === "User" ? "u" : "g"} ${r.containerId} ${r.hostId} ${r.count}`,
     ),
   );
+  const unprivileged = [
+    `lxc.include = ${LXC_DEFAULTS}/userns.conf`,
+    ...ids,
+    // With a writable /sys, systemd-networkd would wait for udev. With these capabilities, systemd would start units that fail.
+    "lxc.mount.auto = sys:mixed",
+    "lxc.cap.drop = sys_module sys_rawio sys_time",
+  ];
   const nesting = [
     // The kernel lets a user namespace mount these only where it already has them uncovered.
     "lxc.mount.entry = proc dev/.lxc/proc proc create=dir,optional 0 0",
@@ -112,7 +119,7 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
   ];
   return [
     `lxc.include = ${LXC_DEFAULTS}/common.conf`,
-    ...(idMapOf(spec) === undefined ? [] : [`lxc.include = ${LXC_DEFAULTS}/userns.conf`, ...ids]),
+    ...(idMapOf(spec) === undefined ? [] : unprivileged),
     `lxc.uts.name = ${hostnameOf(guest).split(".")[0]}`,
     `lxc.seccomp.profile = ${folder}/seccomp`,
     ...(hasAppArmor ? ["lxc.apparmor.profile = generated"] : []),
