@@ -409,6 +409,20 @@
       container: { config: web1.conf }
       resources: { cpu: 0, memory: 1536Mi }
 
+- name: a container by its fields
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      container:
+        image: debian-13-root
+        idMap: [{ containerId: 0, hostId: 200000, count: 65536 }]
+        networks: [{ name: eth0, bridge: br0, address: 192.0.2.10/24, ipv6Address: "2001:db8::10/64", ipv6Gateway: "fe80::1" }]
+        hostFolders: [{ name: films, hostPath: /srv/films, mountPath: /root/.films }]
+      volumes:
+        - { name: root, storageName: tank, size: 8Gi }
+        - { name: data, storageName: tank, size: 8Gi, mountPath: /srv/data }
+
 - name: a service instance
   manifest:
     kind: Guest

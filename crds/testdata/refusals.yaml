@@ -1439,6 +1439,29 @@
   error: |-
     The Guest "web1" is invalid: spec: Invalid value: a guest is one thing; keep one of machine, container and service and remove the others
 
+- name: a container without a root
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      container: { image: debian }
+  error: |-
+    The Guest "web1" is invalid: spec.volumes: Invalid value: a container has one volume as its root; give it one without mountPath, and each other one a mountPath
+
+- name: a container that becomes privileged
+  before:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      container: { config: web1.conf }
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      container: { config: web1.conf, privileged: true }
+  error: |-
+    The Guest "web1" is invalid: spec.container: Forbidden: privileged and idMap cannot change, because the owners of the container's files are stored with them; make another Guest
+
 - name: a machine that becomes a service
   before:
     kind: Guest

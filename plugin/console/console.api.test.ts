@@ -137,6 +137,8 @@ describe("consoles through the API server", { skip }, () => {
     assert.equal(await verdict("carla"), "admitted");
     assert.equal(await verdict("ada"), "admitted");
     assert.match(await verdict("carla", { type: "Upload" }), /may not upload images/);
+    assert.match(await verdict("carla", { type: "Exec" }), /may not run commands in guest "web1"/);
+    assert.equal(await verdict("ada", { type: "Exec" }), "admitted");
     assert.match(await verdict("otto"), /cannot create resource "consolesessions"/);
     // Vera may view everything, may create sessions, and has the console of db1.
     for (const type of ["Serial", "VNC", "Log"])

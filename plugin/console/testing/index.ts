@@ -15,7 +15,7 @@ export interface User {
 
 /** `kubectl quorate` as a process with pipes. Disposal ends it. */
 export function startPlugin({ kubeconfig, namespace }: User, ...args: string[]) {
-  const child = execa(PLUGIN, [...args, "-n", namespace], { env: { KUBECONFIG: kubeconfig }, reject: false });
+  const child = execa(PLUGIN, ["-n", namespace, ...args], { env: { KUBECONFIG: kubeconfig }, reject: false });
   const printed = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const) child[name].on("data", (data) => (printed[name] += data));
   return {
