@@ -60,6 +60,9 @@ export function writeContainer(lab: string, files: LabLayout, cgroups: LabCgroup
     bind(own.containerd, "var/lib/containerd", "dir"),
     bind(own.tankImage, "var/lib/zfs/tank.img", "file"),
     ...Object.keys(KERNEL_SETTINGS).map((name) => bind(join(own.kernelSettings, name), `proc/sys/${name}`, "file")),
+    // The kernel lets an unprivileged container mount these only if its host has them uncovered somewhere.
+    "lxc.mount.entry = proc dev/.lxc/proc proc create=dir 0 0",
+    "lxc.mount.entry = sys dev/.lxc/sys sysfs create=dir 0 0",
     // However a host ends, its watchdog device ends with it.
     `lxc.hook.post-stop = /bin/sh -c 'echo stopped >${join(own.watchdog, "power")}'`,
   ];

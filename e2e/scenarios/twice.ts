@@ -42,8 +42,10 @@ function guestOf(pid: string, lab: Lab): string | undefined {
   try {
     const command = readFileSync(`/proc/${pid}/cmdline`, "utf8");
     // The emulator itself, not the shell or systemd-run that starts it with the same arguments.
-    if (!/^[^\0]*qemu-system[^\0]*\0/.test(command)) return undefined;
-    const guest = new RegExp(`guest=(${NAMESPACE}\\.[^,\\0]+)`).exec(command)?.[1];
+    const isMachine = /^[^\0]*qemu-system[^\0]*\0/.test(command);
+    const isContainer = /^[^\0]*lxc-start\0--foreground\0/.test(command) && !isForked(pid, command);
+    if (!isMachine && !isContainer) return undefined;
+    const guest = new RegExp(`(?:guest=|\\0-n\\0)(${NAMESPACE}\\.[^,\\0]+)`).exec(command)?.[1];
     const host = new RegExp(`quorate-lab-${lab.name}[^/]*/(\\w+)`).exec(
       readFileSync(`/proc/${pid}/cgroup`, "utf8"),
     )?.[1];
@@ -53,6 +55,12 @@ function guestOf(pid: string, lab: Lab): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The children of lxc-start have its arguments until they run their own programs. */
+function isForked(pid: string, command: string): boolean {
+  const parent = /^PPid:\t(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+  return readFileSync(`/proc/${parent}/cmdline`, "utf8") === command;
 }
 
 function standsStill(mark: string): boolean {
