@@ -1,18 +1,23 @@
 /** Whether a node has what a machine or container needs. */
 import type { ClusterNode, Guest, GuestMachine, GuestNetwork, NodeMachines } from "./types.ts";
 
-/** `status.machines.bridges` has no more names, so a full list may be incomplete. */
-const MOST_BRIDGES = 256;
+/** The lists of `status.machines` have no more names, so a full one may be incomplete. */
+const MOST_NAMES = 256;
 
 /** Why the node cannot start the guest, by its own report, as the end of a sentence that begins with the node. Undefined: nothing is known against it. */
-export function whyNotStartable(guest: Guest, { status }: Pick<ClusterNode, "status">): string | undefined {
+export function whyNotStartable(
+  guest: Guest,
+  { metadata, status }: Pick<ClusterNode, "metadata" | "status">,
+): string | undefined {
   const { machine, container } = guest.spec;
   if (container !== undefined)
     return status?.containers === undefined
       ? "reports no LXC; install lxc, or upgrade its agent"
       : lackingBridge(status.machines, container.networks, "container");
-  if (machine?.driver !== "QEMU") return undefined;
+  if (machine === undefined) return undefined;
   const offer = status?.machines;
+  const noDomain = machine.driver === "Libvirt" ? whyNoDomain(machine, metadata.name, offer) : undefined;
+  if (noDomain !== undefined) return noDomain;
   if (offer === undefined) {
     const field = newerField(guest, machine);
     return (
@@ -37,8 +42,17 @@ function lackingBridge(
 ): string | undefined {
   const { bridges = [] } = offer ?? {};
   const unplugged = networks?.find(({ bridge }) => !bridges.includes(bridge));
-  if (unplugged === undefined || bridges.length >= MOST_BRIDGES) return undefined;
+  if (unplugged === undefined || bridges.length >= MOST_NAMES) return undefined;
   return `has no bridge ${unplugged.bridge}; create it, or correct ${field}.networks`;
+}
+
+function whyNoDomain({ xml, nodeNames }: GuestMachine, node: string, offer?: NodeMachines): string | undefined {
+  if (nodeNames?.includes(node) === false) return "is not in its machine.nodeNames; add it there if it has the devices";
+  if (offer?.libvirt === undefined) return "has no libvirt; install and start libvirtd";
+  const { xmlFiles } = offer.libvirt;
+  if (xml?.endsWith(".xml") && !xmlFiles.includes(xml) && xmlFiles.length < MOST_NAMES)
+    return `has no ${xml} in /var/lib/quorate/images; put it there`;
+  return undefined;
 }
 
 /** A field in use that an agent without `status.machines` would ignore. */

@@ -133,7 +133,7 @@ describe("the rules of the house", () => {
         /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
         /^lib\/(errors|clock|log|named|networks)\.ts$/,
         /^node:/,
-        /^(@peculiar\/x509|ajv|execa|koffi|reflect-metadata)$/,
+        /^(@peculiar\/x509|ajv|execa|fast-xml-parser|koffi|reflect-metadata)$/,
       ],
       because: "agents know controllers by what these write",
     },

@@ -85,9 +85,9 @@ describe("all guests of a host", () => {
     assert.equal(told?.state, "Unknown");
     assert.equal(guestProcess(guest("box", {}), "lab"), undefined);
     assert.throws(() => guestDefinition(guest("box", {}), "lab"), { reason: "NotSupported" });
-    assert.throws(() => guestDefinition(guest("vm", { machine: { driver: "Libvirt" } }), "lab"), {
+    assert.throws(() => guestDefinition(guest("vm", { machine: { driver: "Other" } }), "lab"), {
       reason: "NotSupported",
-      message: /Guest "vm": the Libvirt driver cannot be run/,
+      message: /Guest "vm": the Other driver cannot be run/,
     });
   });
 });

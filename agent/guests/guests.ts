@@ -14,6 +14,7 @@ import type {
   StopOptions,
   VolumeDefinition,
 } from "./driver.ts";
+import { eitherLive, LibvirtDriver, type Live } from "./libvirt/index.ts";
 import { type UnitLoad, unitLoads } from "./load.ts";
 import { imageFile, invalid } from "./names.ts";
 import { QemuDriver } from "./qemu/index.ts";
@@ -33,6 +34,7 @@ export interface GuestsOptions extends DriversOptions {
 export class Guests {
   readonly #options: GuestsOptions;
   readonly #drivers: readonly GuestDriver[];
+  #live: Live | undefined;
 
   constructor(options: GuestsOptions) {
     this.#options = options;
@@ -91,11 +93,16 @@ export class Guests {
     return this.#driver(guest).quiesce !== undefined;
   }
 
-  /** Only machines of QEMU migrate live. */
-  get live(): QemuDriver["live"] {
+  /** Only machines migrate live. */
+  get live(): Live {
     const live = this.#drivers.find((driver) => driver instanceof QemuDriver)?.live;
     if (live === undefined) throw invalid("this host has no driver QEMU");
-    return live;
+    this.#live ??= this.#libvirt === undefined ? live : eitherLive(this.#options.host, live, this.#libvirt.live);
+    return this.#live;
+  }
+
+  get #libvirt(): LibvirtDriver | undefined {
+    return this.#drivers.find((driver) => driver instanceof LibvirtDriver);
   }
 
   /** See `ContainerDriver.offer`. */
@@ -215,7 +222,8 @@ export class Guests {
   async loads(guests: readonly GuestProcess[]): Promise<Map<string, UnitLoad>> {
     const units = new Map(guests.map((guest) => [guest.unit, guest.name]));
     const loads = await unitLoads(this.#options.host, [...units.keys()]);
-    return new Map([...loads].map(([unit, load]) => [units.get(unit) ?? unit, load]));
+    const named = [...loads].map(([unit, load]) => [units.get(unit) ?? unit, load] as const);
+    return new Map([...named, ...((await this.#libvirt?.loads(guests)) ?? [])]);
   }
 
   /** See `GuestDriver.upkeep`. */

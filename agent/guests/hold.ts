@@ -2,7 +2,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 
 const TIMEOUT_MS = 10_000;
-const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.service$/;
+const UNIT = /^[A-Za-z0-9_][A-Za-z0-9:_.@\\-]{0,240}\.(service|scope)$/;
 
 /**
  * Freezes all processes of guests until it is certain that they may go on. A file names the frozen units, so that a restarted agent knows them.

@@ -66,7 +66,7 @@ async function groupMemory(host: Host, group: string): Promise<number | undefine
   return undefined;
 }
 
-async function processLoad(host: Host, pid: number): Promise<UnitLoad | undefined> {
+export async function processLoad(host: Host, pid: number): Promise<UnitLoad | undefined> {
   const read = async (name: string) => (await host.readFile(`/proc/${pid}/${name}`).catch(() => undefined))?.toString();
   const [stat, status] = [await read("stat"), await read("status")];
   if (stat === undefined || status === undefined) return undefined;

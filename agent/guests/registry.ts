@@ -1,5 +1,6 @@
 import { ContainerDriver, type ContainerOptions } from "./container/index.ts";
 import type { GuestDriver } from "./driver.ts";
+import { LibvirtDriver } from "./libvirt/index.ts";
 import { QemuDriver, type QemuOptions } from "./qemu/index.ts";
 import { ServiceDriver } from "./service/index.ts";
 
@@ -10,5 +11,10 @@ export interface DriversOptions extends QemuOptions, ContainerOptions {
 
 /** All drivers of this host. A new one is a folder here, a line here, and a line in shapes.ts. */
 export function openDrivers(options: DriversOptions): readonly GuestDriver[] {
-  return [new QemuDriver(options), new ContainerDriver(options), new ServiceDriver(options)];
+  return [
+    new LibvirtDriver(options),
+    new QemuDriver(options),
+    new ContainerDriver(options),
+    new ServiceDriver(options),
+  ];
 }

@@ -1,7 +1,8 @@
 import { CONTAINER } from "./container/index.ts";
 import type { GuestShape } from "./driver.ts";
+import { DOMAIN } from "./libvirt/index.ts";
 import { MACHINE } from "./qemu/index.ts";
 import { SERVICE } from "./service/index.ts";
 
 /** The guests of each driver, in the order of registry.ts. */
-export const SHAPES: readonly GuestShape[] = [MACHINE, CONTAINER, SERVICE];
+export const SHAPES: readonly GuestShape[] = [DOMAIN, MACHINE, CONTAINER, SERVICE];

@@ -23,6 +23,11 @@ const NEEDED = [
   "zfs.target",
   "zfs-mount.service",
   "zfs-fuse.service",
+  // The scopes of libvirt's domains outlast this target.
+  "virt-guest-shutdown.target",
+  "libvirt-guests.service",
+  "libvirtd.service",
+  "virtqemud.service",
 ];
 
 /**

@@ -32,6 +32,8 @@ export function unfit({ spec }: FailoverTest, guest: Guest | undefined): Verdict
   const { machine } = guest.spec;
   if (guest.spec.service !== undefined)
     return failed("NotSupported", `Guest "${spec.guestName}" is a service, so it has no clones`);
+  if (machine?.xml !== undefined)
+    return failed("NotSupported", `Guest "${spec.guestName}" has machine.xml, whose networks a clone would share`);
   if (networksOf(guest.spec).some(({ bridge }) => bridge === spec.bridge))
     return failed("BridgeInUse", `the real guest is on bridge ${spec.bridge}; name a bridge that is cut off from it`);
   if (spec.readiness.type === "GuestAgent" && machine?.agent !== "Enabled")

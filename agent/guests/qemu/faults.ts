@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import type { GuestFault, GuestKey } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { pollUntil } from "./answer-within.ts";
-import type { Monitors } from "./monitors.ts";
+import type { MonitorAccess } from "./monitors.ts";
 import type { QmpEvent } from "./qmp.ts";
 
 /** Holds a file with QEMU's last state for each machine that was ended for a failure. */
@@ -28,12 +28,12 @@ const FAILURES: ReadonlyMap<string, GuestFault> = new Map([
 export class Faults {
   readonly #host: Host;
   readonly #clock: Clock;
-  readonly #monitors: Monitors;
+  readonly #monitors: MonitorAccess;
   /** Machines whose last failed write hit a quota. QEMU says that only in the event. */
   readonly #overQuota = new Set<string>();
   readonly #retried = new Map<string, { readonly at: number; readonly fault: GuestFault }>();
 
-  constructor(host: Host, clock: Clock, monitors: Monitors) {
+  constructor(host: Host, clock: Clock, monitors: MonitorAccess) {
     this.#host = host;
     this.#clock = clock;
     this.#monitors = monitors;

@@ -12,15 +12,20 @@ const THAW_AGAIN_MS = 15_000;
 /** Holds a file for each machine that was told to freeze, until it has confirmed the thaw. */
 const FROZEN = "/run/quorate/frozen";
 
+export type AgentLine = Pick<GuestAgent, "command"> & Disposable;
+export type ConnectAgent = (key: GuestKey) => Promise<AgentLine>;
+
 /** File systems that guest agents freeze for snapshots. A mark on the host says whose, so that none stay frozen when Quorate's agent dies. */
 export class Freezes {
   readonly #host: Host;
   readonly #clock: Clock;
+  readonly #connect: ConnectAgent;
   /** Connections from the freeze to the thaw. Without one, a guest agent cannot get rid of a late answer, and reads no further command. */
-  readonly #agents = new Map<string, GuestAgent>();
+  readonly #agents = new Map<string, AgentLine>();
   readonly #thaws = new Map<string, Promise<void>>();
 
-  constructor(host: Host, clock: Clock) {
+  constructor(host: Host, clock: Clock, connect?: ConnectAgent) {
+    this.#connect = connect ?? ((key) => GuestAgent.connect(host.path(runtimeFolder(key))));
     this.#host = host;
     this.#clock = clock;
   }
@@ -84,10 +89,6 @@ export class Freezes {
     this.#agents.delete(guestId(key));
     await this.#inTime(agent.command("guest-fsfreeze-thaw"), THAW_AGAIN_MS);
     await this.forget(key);
-  }
-
-  #connect(key: GuestKey): Promise<GuestAgent> {
-    return GuestAgent.connect(this.#host.path(runtimeFolder(key)));
   }
 
   #inTime<T>(answer: Promise<T>, ms = ANSWER_WITHIN_MS): Promise<T> {

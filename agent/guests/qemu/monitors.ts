@@ -3,7 +3,7 @@ import type { Host } from "../../host/index.ts";
 import { Turns } from "../../turns.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId, runtimeFolder } from "../names.ts";
-import { QmpClient, type QmpEvent } from "./qmp.ts";
+import { type Commands, QmpClient, type QmpEvent } from "./qmp.ts";
 
 /** The socket to which the node's agent stays connected. */
 export const HELD_MONITOR = "agent-qmp.sock";
@@ -12,8 +12,13 @@ export const SHARED_MONITOR = "qmp.sock";
 /** The socket of a live migration, whose commands may take long. */
 export const MIGRATION_MONITOR = "migration-qmp.sock";
 
+export interface MonitorAccess {
+  with<T>(key: GuestKey, work: (qmp: Commands) => Promise<T>): Promise<T>;
+  command(key: GuestKey, name: string, args?: Readonly<Record<string, unknown>>): Promise<unknown>;
+}
+
 /** The QMP connections to the machines of this host. */
-export class Monitors {
+export class Monitors implements MonitorAccess {
   readonly #host: Host;
   readonly #onEvent: ((key: GuestKey, event: QmpEvent) => void) | undefined;
   readonly #turns = new Turns();

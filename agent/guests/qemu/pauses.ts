@@ -3,14 +3,14 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import type { GuestKey, GuestProcess, GuestStatus } from "../driver.ts";
 import { guestId } from "../names.ts";
-import type { QmpClient } from "./qmp.ts";
+import type { Commands } from "./qmp.ts";
 import { completedWrites, limitWrites, type Qmp, stallWrites } from "./write-limits.ts";
 
 export interface PausesOptions {
   readonly host: Host;
   readonly clock: Clock;
   readonly state: (guest: GuestProcess) => Promise<GuestStatus>;
-  readonly withQmp: <T>(key: GuestKey, work: (qmp: QmpClient) => Promise<T>) => Promise<T>;
+  readonly withQmp: <T>(key: GuestKey, work: (qmp: Commands) => Promise<T>) => Promise<T>;
 }
 
 const TIMEOUT_MS = 15_000;
@@ -95,7 +95,7 @@ export class Pauses {
     }
   }
 
-  async #continue(key: GuestKey, qmp: QmpClient): Promise<void> {
+  async #continue(key: GuestKey, qmp: Commands): Promise<void> {
     if ((await this.#markOf(key)) === WRITES) await limitWrites((name, args) => qmp.command(name, args, TIMEOUT_MS), 0);
     else await qmp.command("cont", undefined, TIMEOUT_MS);
     await this.forget(key);

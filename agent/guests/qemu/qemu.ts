@@ -59,7 +59,7 @@ const ANSWER_WITHIN_MS = 2_000;
 const EVENTS = new Set(["SHUTDOWN", "GUEST_PANICKED", "WATCHDOG", "BLOCK_IO_ERROR"]);
 
 const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
-const QEMU_STATES: Readonly<Record<string, GuestState>> = {
+export const QEMU_STATES: Readonly<Record<string, GuestState>> = {
   running: "Running",
   paused: "Paused",
   suspended: "Paused",

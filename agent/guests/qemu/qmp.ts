@@ -10,6 +10,9 @@ export interface QmpEvent {
   readonly data: unknown;
 }
 
+/** Commands for one QEMU, by whatever way they reach it. */
+export type Commands = Pick<QmpClient, "command">;
+
 interface Waiting {
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: QuorateError) => void;

@@ -3,7 +3,7 @@ import { classify, QuorateError } from "../../../lib/errors.ts";
 import { Turns } from "../../turns.ts";
 import type { GuestKey, Held, LetGo, Quiescer } from "../driver.ts";
 import { guestId } from "../names.ts";
-import { Freezes } from "./freezes.ts";
+import { type ConnectAgent, Freezes } from "./freezes.ts";
 import { migrationEnd } from "./migration-marks.ts";
 import { Pauses, type PausesOptions } from "./pauses.ts";
 import type { Machine, MachineSpec } from "./shape.ts";
@@ -32,11 +32,12 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   /** The limit of a machine's next hold of level `Pause`. It follows the time that its snapshots take, so that a slow pool gets copies too. */
   readonly #limits = new Map<string, number>();
 
-  constructor(options: PausesOptions) {
+  /** @param connectAgent default: the socket in the machine's folder */
+  constructor(options: PausesOptions, connectAgent?: ConnectAgent) {
     this.#clock = options.clock;
     this.#isMigrating = async (key) => (await migrationEnd(options.host, key)) !== undefined;
     this.#pauses = new Pauses(options);
-    this.#freezes = new Freezes(options.host, options.clock);
+    this.#freezes = new Freezes(options.host, options.clock, connectAgent);
   }
 
   async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<LetGo> {

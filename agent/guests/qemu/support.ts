@@ -3,6 +3,7 @@ import type { MachineAccelerator, NodeMachines } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
+import { libvirtOffer } from "../libvirt-offer.ts";
 import { findUefi, type Uefi } from "./firmware.ts";
 import type { MachineSpec } from "./shape.ts";
 import { listBridges } from "./taps.ts";
@@ -54,7 +55,8 @@ export class MachineSupport {
     const at = this.#clock.elapsedMs();
     if (this.#installed === undefined || at - this.#installed.at >= maxAgeMs)
       this.#installed = { at, offer: await this.#findInstalled(at) };
-    this.#offer = { ...this.#installed.offer, bridges: (await listBridges(this.#options.host)).slice(0, 256) };
+    const bridges = (await listBridges(this.#options.host)).slice(0, 256);
+    this.#offer = { ...this.#installed.offer, bridges, ...(await libvirtOffer(this.#options.host)) };
     return this.#offer;
   }
 

@@ -8,7 +8,7 @@ import { carriedVolumes, type LiveParts, requireNamedNetworks, storageOf } from 
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   const { namespace, drivers, machines } = parts;
   const { name } = guest.metadata;
-  if (guest.spec.machine?.driver !== "QEMU") throw new QuorateError("LiveUnavailable", "it is no machine of QEMU");
+  if (guest.spec.machine === undefined) throw new QuorateError("LiveUnavailable", "it is no machine");
   const machine = await drivers.live.describe({ namespace, name });
   requireNamedNetworks(guest, machine);
   const { hardware, networks = [] } = machine.definition.spec;

@@ -2,9 +2,9 @@ import { gunzipSync } from "node:zlib";
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import {
+  guestProcess,
   type Media,
   type MigrationTarget,
-  machineProcess,
   type RunningMachine,
   StartRefused,
   vmidOf,
@@ -99,10 +99,13 @@ export class Receiver {
     if (!numbers.every((number) => Number.isSafeInteger(number) && number > 0))
       throw new QuorateError("ProtocolError", `${this.move.source} describes a machine with sizes that are none`);
     requireNamedNetworks(guest, machine);
-    const { name, uid = "" } = guest.metadata;
+    const { uid = "" } = guest.metadata;
     const vmid = vmidOf(guest);
     const volumes = machine.definition.volumes.map((volume) => ({ ...volume, vmid }));
-    const process = machineProcess({ namespace: this.#parts.namespace, name });
+    const process = guestProcess(guest, this.#parts.namespace);
+    // A file of XML may give away devices of this host.
+    if (process === undefined || machine.definition.spec.xml !== guest.spec.machine?.xml)
+      throw new QuorateError("LiveUnavailable", "it runs with another machine.xml than its spec has; restart it first");
     return { ...machine, definition: { ...machine.definition, ...process, uid, vmid, volumes } };
   }
 

@@ -8,7 +8,7 @@ import { type Machine, machineProcess } from "../shape.ts";
 import type { SnapshotHolds } from "../snapshot-holds.ts";
 import { readStarted } from "../started.ts";
 import { holdMirrors } from "./mirrors.ts";
-import { MigrationMonitor } from "./monitor.ts";
+import { MigrationMonitor, type OpenLine } from "./monitor.ts";
 import { describeRunning, diskNodes, type RunningMachine } from "./running.ts";
 import { MigrationSource, requireRunning, undoMigration } from "./source.ts";
 import { MigrationTarget } from "./target.ts";
@@ -20,6 +20,9 @@ export interface LiveMachinesParts {
   readonly start: (guest: Machine, options: LaunchOptions) => Promise<void>;
   readonly stop: (guest: GuestProcess) => Promise<void>;
   readonly state: (guest: GuestProcess) => Promise<GuestStatus>;
+  /** Both for machines that another program has started. */
+  readonly open?: OpenLine;
+  readonly describe?: (qmp: MigrationMonitor, key: GuestKey) => Promise<RunningMachine>;
 }
 
 /** The volumes of a machine that are not shared. */
@@ -40,10 +43,10 @@ export class LiveMachines {
 
   /** @throws QuorateError LiveUnavailable */
   async describe(key: GuestKey): Promise<RunningMachine> {
-    const { host, clock, holds } = this.#parts;
-    using qmp = await MigrationMonitor.connect(host, clock, key);
+    const { holds } = this.#parts;
+    using qmp = await this.#connect(key);
     await holds.afterHolds(key, () => requireRunning(qmp));
-    return await describeRunning(qmp, await readStarted(host, key));
+    return await this.#describe(qmp, key);
   }
 
   /**
@@ -56,11 +59,11 @@ export class LiveMachines {
     signal: AbortSignal,
   ): Promise<MigrationSource> {
     const { host, clock, holds } = this.#parts;
-    const qmp = await MigrationMonitor.connect(host, clock, key);
+    const qmp = await this.#connect(key);
     try {
       await holds.afterHolds(key, () => requireRunning(qmp));
       await undoMigration(qmp, false);
-      const machine = await describeRunning(qmp, await readStarted(host, key));
+      const machine = await this.#describe(qmp, key);
       const { copied, whole } = carried(machine);
       const disks = { held: diskNodes(machine, copied), whole: diskNodes(machine, whole) };
       await holdMirrors(qmp, disks.held, signal);
@@ -83,11 +86,11 @@ export class LiveMachines {
 
   /** The machine goes on here. Never call it after the hand-over. Dispose of its `MigrationSource` first. */
   async abort(key: GuestKey): Promise<void> {
-    const { host, clock } = this.#parts;
+    const { host } = this.#parts;
     const end = await migrationEnd(host, key);
     if (end === "Target") return;
     if (!(await this.#isStopped(key))) {
-      using qmp = await MigrationMonitor.connect(host, clock, key);
+      using qmp = await this.#connect(key);
       await undoMigration(qmp, end === "Source");
     }
     await markMigration(host, key);
@@ -104,9 +107,9 @@ export class LiveMachines {
 
   /** Starts a machine that waits for the state of this one. Call `discard` after any failure. @param local see `MigrationTarget.listen` */
   async receive(machine: RunningMachine, local: readonly VolumeId[], options: LaunchOptions): Promise<MigrationTarget> {
-    const { host, clock, start } = this.#parts;
+    const { host, start } = this.#parts;
     await start(machine.definition, { ...options, replica: machine });
-    const target = new MigrationTarget(host, await MigrationMonitor.connect(host, clock, machine.definition), machine);
+    const target = new MigrationTarget(host, await this.#connect(machine.definition), machine);
     await target.listen(local).catch((error: unknown) => {
       target[Symbol.dispose]();
       throw error;
@@ -116,9 +119,9 @@ export class LiveMachines {
 
   /** Lets the received machine run. Does nothing for any other. @param target if this agent has it still. It is disposed of */
   async resume(key: GuestKey, target?: MigrationTarget): Promise<void> {
-    const { host, clock } = this.#parts;
+    const { host } = this.#parts;
     if (target === undefined && ((await migrationEnd(host, key)) !== "Target" || (await this.#isStopped(key)))) return;
-    using qmp = target?.qmp ?? (await MigrationMonitor.connect(host, clock, key));
+    using qmp = target?.qmp ?? (await this.#connect(key));
     // One that has panicked meanwhile is left to the handling of faults.
     if (["paused", "io-error"].includes(await qmp.runState())) await qmp.run("cont");
     await Promise.all([qmp.announce(), markMigration(host, key)]);
@@ -131,6 +134,16 @@ export class LiveMachines {
     await stop(machineProcess(key));
     await markMigration(host, key);
     return true;
+  }
+
+  #connect(key: GuestKey): Promise<MigrationMonitor> {
+    const { host, clock, open } = this.#parts;
+    return MigrationMonitor.connect(host, clock, key, open);
+  }
+
+  async #describe(qmp: MigrationMonitor, key: GuestKey): Promise<RunningMachine> {
+    const { host, describe } = this.#parts;
+    return describe?.(qmp, key) ?? describeRunning(qmp, await readStarted(host, key));
   }
 
   async #isStopped(key: GuestKey): Promise<boolean> {

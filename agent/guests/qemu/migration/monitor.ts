@@ -3,7 +3,7 @@ import type { Host } from "../../../host/index.ts";
 import type { GuestKey } from "../../driver.ts";
 import { runtimeFolder } from "../../names.ts";
 import { MIGRATION_MONITOR, SHARED_MONITOR } from "../monitors.ts";
-import { QmpClient, type QmpEvent } from "../qmp.ts";
+import { type Commands, QmpClient, type QmpEvent } from "../qmp.ts";
 
 /** QEMU answers nothing while it flushes its disks. */
 const TIMEOUT_MS = 60_000;
@@ -15,32 +15,50 @@ export interface MigrationInfo {
   readonly ram?: { readonly remaining: number; readonly "dirty-sync-count": number };
 }
 
+/** A way to a machine's QEMU. */
+export interface Line {
+  readonly qmp: Commands & Disposable;
+  /** A folder of the host in which QEMU may use sockets. Default: its runtime folder, which is its working directory. */
+  readonly folder?: string;
+}
+
+export type OpenLine = (key: GuestKey, onEvent: (event: QmpEvent) => void) => Promise<Line>;
+
 /** The QMP connection of one migration. Events only shorten its waits: the state is always asked for. */
 export class MigrationMonitor implements Disposable {
   timeoutMs = TIMEOUT_MS;
   onEvent: (event: QmpEvent) => void = () => {};
   readonly #clock: Clock;
-  #qmp: QmpClient | undefined;
+  readonly #key: GuestKey;
+  #line: Line | undefined;
   #woken = new AbortController();
 
-  private constructor(clock: Clock) {
+  private constructor(clock: Clock, key: GuestKey) {
+    this.#key = key;
     this.#clock = clock;
   }
 
-  static async connect(host: Host, clock: Clock, key: GuestKey): Promise<MigrationMonitor> {
-    const monitor = new MigrationMonitor(clock);
-    const folder = runtimeFolder(key);
-    const name = (await host.folders.list(folder)).includes(MIGRATION_MONITOR) ? MIGRATION_MONITOR : SHARED_MONITOR;
-    const onEvent = (event: QmpEvent) => {
+  static async connect(host: Host, clock: Clock, key: GuestKey, open = ownSocket(host)): Promise<MigrationMonitor> {
+    const monitor = new MigrationMonitor(clock, key);
+    monitor.#line = await open(key, (event) => {
       monitor.onEvent(event);
       monitor.#woken.abort();
-    };
-    monitor.#qmp = await QmpClient.connect(host.path(folder), name, { timeoutMs: TIMEOUT_MS, onEvent });
+    });
     return monitor;
   }
 
+  /** Of the sockets of the migration, on the host. */
+  get folder(): string {
+    return this.#line?.folder ?? runtimeFolder(this.#key);
+  }
+
+  /** The path by which QEMU reaches a socket in `folder`. */
+  pathOf(socket: string): string {
+    return this.#line?.folder === undefined ? socket : `${this.#line.folder}/${socket}`;
+  }
+
   readonly run = async <T = unknown>(command: string, args?: Readonly<Record<string, unknown>>): Promise<T> =>
-    (await this.#qmp?.command(command, args, this.timeoutMs)) as T;
+    (await this.#line?.qmp.command(command, args, this.timeoutMs)) as T;
 
   async runState(): Promise<string> {
     return (await this.run<{ status: string }>("query-status")).status;
@@ -68,6 +86,14 @@ export class MigrationMonitor implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#qmp?.[Symbol.dispose]();
+    this.#line?.qmp[Symbol.dispose]();
   }
+}
+
+function ownSocket(host: Host): OpenLine {
+  return async (key, onEvent) => {
+    const folder = runtimeFolder(key);
+    const name = (await host.folders.list(folder)).includes(MIGRATION_MONITOR) ? MIGRATION_MONITOR : SHARED_MONITOR;
+    return { qmp: await QmpClient.connect(host.path(folder), name, { timeoutMs: TIMEOUT_MS, onEvent }) };
+  };
 }

@@ -14,7 +14,11 @@ export interface RunningMachine extends Replica {
   readonly version: string;
   /** The sizes of the disks and of the loaded CDs, by device: `volume/root`, `cd/installer`. */
   readonly sizes: Readonly<Record<string, number>>;
+  /** The names of its block nodes, by device. Default: those that follow from its hardware. */
+  readonly nodes?: Readonly<Record<string, string>>;
 }
+
+type WithNodes = Pick<RunningMachine, "definition" | "nodes">;
 
 /** @throws QuorateError LiveUnavailable */
 export async function describeRunning(qmp: MigrationMonitor, started: Machine | undefined): Promise<RunningMachine> {
@@ -23,7 +27,7 @@ export async function describeRunning(qmp: MigrationMonitor, started: Machine | 
   const hardware = started?.spec.hardware;
   const older = "an older release of Quorate started the machine";
   if (started === undefined || hardware === undefined) throw restart(older);
-  const sizes = await sizesOf(qmp, started);
+  const sizes = await sizesOf(qmp, { definition: started });
   if (diskVolumes(started).some(({ volume }) => sizes[`volume/${volume}`] === undefined)) throw restart(older);
   const accelerator = (await qmp.run<{ enabled: boolean }>("query-kvm")).enabled ? "KVM" : "TCG";
   const memoryBytes = (await qmp.run<{ "base-memory": number }>("query-memory-size-summary"))["base-memory"];
@@ -46,11 +50,11 @@ export async function describeRunning(qmp: MigrationMonitor, started: Machine | 
   };
 }
 
-export async function sizesOf(qmp: MigrationMonitor, guest: Machine): Promise<Record<string, number>> {
+export async function sizesOf(qmp: MigrationMonitor, machine: WithNodes): Promise<Record<string, number>> {
   type Node = { "node-name": string; image: { "virtual-size": number } };
   const nodes = await qmp.run<Node[]>("query-named-block-nodes", { flat: true });
   return Object.fromEntries(
-    blockNodes(guest).flatMap(({ name, node }) => {
+    blockNodes(machine).flatMap(({ name, node }) => {
       const found = nodes.find((each) => each["node-name"] === node);
       return found === undefined ? [] : [[name, found.image["virtual-size"]]];
     }),
@@ -58,14 +62,15 @@ export async function sizesOf(qmp: MigrationMonitor, guest: Machine): Promise<Re
 }
 
 /** The block nodes of these volumes. The TPM's state has none, and travels with the memory. */
-export function diskNodes({ definition, sizes }: RunningMachine, volumes: readonly VolumeId[]): DiskNode[] {
-  return blockNodes(definition)
+export function diskNodes(machine: RunningMachine, volumes: readonly VolumeId[]): DiskNode[] {
+  return blockNodes(machine)
     .filter(({ name }) => volumes.some(({ volume }) => name === `volume/${volume}`))
-    .map(({ name, node }) => ({ node, size: sizes[name] ?? 0 }));
+    .map(({ name, node }) => ({ node, size: machine.sizes[name] ?? 0 }));
 }
 
 /** The memory's stream has the UEFI variables too. But the target stores them only when it resumes, and it may have to boot instead. */
-function blockNodes({ spec }: Machine): { name: string; node: string }[] {
+function blockNodes({ definition: { spec }, nodes }: WithNodes): { name: string; node: string }[] {
+  if (nodes !== undefined) return Object.entries(nodes).map(([name, node]) => ({ name, node }));
   const { uefi } = stateVolumes(spec);
   const devices = (spec.hardware?.devices ?? []).map((device) => ({ name: device.name, node: nodeName(device) }));
   return uefi === undefined ? devices : [...devices, { name: `volume/${uefi}`, node: UEFI_VARIABLES_NODE }];

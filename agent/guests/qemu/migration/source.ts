@@ -2,7 +2,6 @@ import type { Socket } from "node:net";
 import type { Clock } from "../../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../../lib/errors.ts";
 import { acceptNoFollow, type Host } from "../../../host/index.ts";
-import { runtimeFolder } from "../../names.ts";
 import { limitWrites } from "../write-limits.ts";
 import { allAre, bytesLeft, connectMirror, dropMirrors, finishMirrors } from "./mirrors.ts";
 import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
@@ -100,8 +99,8 @@ export class MigrationSource implements Disposable {
 
   /** The target's end is opened first: QEMU stands still during the handshake of NBD. */
   async #through(relay: Relay, stream: string, connect: (socket: string) => Promise<unknown>): Promise<void> {
-    const folder = this.#host.path(runtimeFolder(this.machine.definition));
-    await acceptNoFollow(folder, connect, await relay.open(stream));
+    const invite = (name: string) => connect(this.#qmp.pathOf(name));
+    await acceptNoFollow(this.#host.path(this.#qmp.folder), invite, await relay.open(stream));
   }
 
   /** @returns whether the disks are close enough for the switch-over */

@@ -2,7 +2,6 @@ import type { Socket } from "node:net";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { connectNoFollow, type Host } from "../../../host/index.ts";
 import type { VolumeId } from "../../../storage/index.ts";
-import { runtimeFolder } from "../../names.ts";
 import { lastWords } from "../runtime-folder.ts";
 import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
 import { diskNodes, type RunningMachine, sizesOf } from "./running.ts";
@@ -26,7 +25,7 @@ export class MigrationTarget implements Disposable {
   /** @param local the volumes that are not shared */
   async listen(local: readonly VolumeId[]): Promise<void> {
     const { qmp } = this;
-    const sizes = await sizesOf(qmp, this.#machine.definition);
+    const sizes = await sizesOf(qmp, this.#machine);
     for (const [device, size] of Object.entries(this.#machine.sizes))
       if (sizes[device] !== size)
         throw new QuorateError(
@@ -35,17 +34,18 @@ export class MigrationTarget implements Disposable {
         );
     const disks = diskNodes(this.#machine, local);
     this.#exports = disks.length;
-    if (disks.length > 0) await qmp.run("nbd-server-start", { addr: { type: "unix", data: { path: NBD_SOCKET } } });
+    if (disks.length > 0)
+      await qmp.run("nbd-server-start", { addr: { type: "unix", data: { path: qmp.pathOf(NBD_SOCKET) } } });
     for (const { node } of disks)
       await qmp.run("block-export-add", { type: "nbd", id: node, "node-name": node, writable: true });
     // The locks of shared disks are taken only at `cont`. Until then the source can take them back.
     await qmp.enable("events", "late-block-activate");
-    await qmp.run("migrate-incoming", { uri: `unix:${MEMORY_SOCKET}` });
+    await qmp.run("migrate-incoming", { uri: `unix:${qmp.pathOf(MEMORY_SOCKET)}` });
   }
 
   /** @param stream see `Relay.open` */
   async connect(stream: string): Promise<Socket> {
-    const folder = this.#host.path(runtimeFolder(this.#machine.definition));
+    const folder = this.#host.path(this.qmp.folder);
     const socket = await connectNoFollow(folder, stream === "memory" ? MEMORY_SOCKET : NBD_SOCKET);
     if (socket === undefined) throw await this.#failure("it does not listen");
     return socket.on("error", () => {});

@@ -1,0 +1,149 @@
+/** The devices of a domain: its volumes, media, cards, console and TPM. Pure. */
+import type { Disk, Media, VolumeDefinition } from "../driver.ts";
+import { invalid, macAddressOf, runtimeFolder } from "../names.ts";
+import { diskVolumes, TPM_SOCKET } from "../qemu/index.ts";
+import type { DomainGuest } from "./shape.ts";
+import { Tag } from "./xml.ts";
+
+const AGENT_CHANNEL = "org.qemu.guest_agent.0";
+
+export interface Backends {
+  readonly disks: readonly Disk[];
+  readonly media: Media;
+}
+
+/** What the domain uses that another host lacks, or has another of. Each as `<hostdev>`. */
+export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
+  const isOfHost = (device: Tag): boolean => {
+    const { type = "file", device: kind = "disk" } = device.attributes;
+    if (device.name === "disk") {
+      const isVolume = diskVolumes(guest).some(({ volume }) => volume === targetOf(device));
+      const isImage = type === "file" && (kind === "cdrom" || device.one("readonly") !== undefined);
+      return !isVolume && !isImage && type !== "network" && device.one("source") !== undefined;
+    }
+    const backend = device.one("backend")?.attributes.type;
+    return (
+      ["hostdev", "filesystem", "shmem"].includes(device.name) ||
+      [type, backend].some((each) => /^(hostdev|vdpa|vhostuser|dev|evdev|passthrough)$/.test(String(each)))
+    );
+  };
+  return [...new Set(devices.all().flatMap((device) => (isOfHost(device) ? `<${device.name}>` : [])))];
+}
+
+export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: Backends): void {
+  const devices = domain.ensure("devices");
+  const { spec } = guest;
+  // libvirt refuses a boot order of devices beside one of kinds.
+  const ordersBoot = spec.xml === undefined;
+  const addDisk = (device: string, bus: string, bootOrder?: number) => {
+    const disk = devices.add("disk", { device }, new Tag("target", { dev: freeTarget(devices, guest, bus), bus }));
+    if (ordersBoot && bootOrder !== undefined) disk.add("boot", { order: bootOrder });
+    return disk;
+  };
+  for (const volume of diskVolumes(guest)) {
+    let disk = devices.all("disk").find((each) => targetOf(each) === volume.volume);
+    if (disk === undefined) {
+      disk = addDisk("disk", (volume.bus ?? "VirtIO").toLowerCase(), volume.bootOrder);
+      disk.add("serial", {}, volume.volume.slice(0, 20));
+    }
+    fillVolume(disk, volume, disks);
+  }
+  for (const { name, bootOrder } of spec.cdDrives ?? [])
+    fillImage(addDisk("cdrom", "sata", bootOrder), `cd-${name}`, media.cds?.[name]);
+  if (media.seed !== undefined) fillImage(addDisk("disk", "virtio"), "seed", media.seed);
+  fillCards(devices, guest);
+  fillConsoles(devices, guest);
+  fillTpm(devices, guest);
+}
+
+/** Those of the domain's cards, after `fillDevices`. */
+export function macAddresses(domain: Tag): string[] {
+  const cards = domain.ensure("devices").all("interface");
+  return cards.map((card) => String(card.one("mac")?.attributes.address).toLowerCase());
+}
+
+function targetOf(disk: Tag): unknown {
+  return disk.one("target")?.attributes.dev;
+}
+
+function freeTarget(devices: Tag, { volumes }: DomainGuest, bus: string): string {
+  const taken = [...devices.all("disk").map(targetOf), ...volumes.map(({ volume }) => volume)];
+  const letters = [..."abcdefghijklmnopqrstuvwxyz"];
+  const names = [...letters, ...letters.map((each) => `a${each}`)].map(
+    (end) => `${bus === "virtio" ? "v" : "s"}d${end}`,
+  );
+  const free = names.find((name) => !taken.includes(name));
+  if (free === undefined) throw invalid("the domain has too many disks; remove one");
+  return free;
+}
+
+function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Disk[]): void {
+  const active = disks.find((each) => each.volume === volume);
+  if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
+  const { path, direct, device } = active;
+  disk.attributes.type = device === undefined ? "file" : "block";
+  disk.remove(disk.all("backingStore", "auth", "encryption", "mirror", "transient"));
+  // Flushes must reach the volume. A failed write pauses the machine and is repeated, so a full pool damages no file system.
+  const how = { name: "qemu", type: "raw", cache: direct ? "none" : "writeback", error_policy: "stop" };
+  const { attributes } = disk.ensure("driver");
+  Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
+  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a migration's target.
+  if (device === undefined) disk.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
+  else disk.set("source", { dev: path });
+  disk.set("alias", { name: `ua-volume-${volume}` });
+}
+
+function fillImage(disk: Tag, alias: string, file: string | undefined): void {
+  disk.attributes.type = "file";
+  disk.add("driver", { name: "qemu", type: "raw" });
+  disk.add("readonly");
+  disk.add("alias", { name: `ua-${alias}` });
+  if (file !== undefined) disk.add("source", { file }, new Tag("seclabel", { model: "dac", relabel: "no" }));
+}
+
+/** libvirt would choose another address at each start. */
+function fillCards(devices: Tag, guest: DomainGuest): void {
+  const { isClone, networks = [] } = guest.spec;
+  for (const [i, card] of devices.all("interface").entries())
+    if (isClone || card.one("mac")?.attributes.address === undefined)
+      card.set("mac", { address: macAddressOf(guest, guest.vmid, `net${i}`) });
+  for (const { name, bridge, macAddress, model, vlan } of networks) {
+    const card = devices.add("interface", { type: "bridge" }, new Tag("source", { bridge }));
+    card.add("mac", { address: macAddress ?? macAddressOf(guest, guest.vmid, name) });
+    card.add("model", { type: model === "E1000e" ? "e1000e" : "virtio" });
+    if (vlan !== undefined) card.add("vlan", {}, new Tag("tag", { id: vlan }));
+  }
+}
+
+/** The first serial port and the screen are reached by sockets, and so only through the agent. */
+function fillConsoles(devices: Tag, guest: DomainGuest): void {
+  const folder = runtimeFolder(guest);
+  const isFirstPort = (port: Tag) => {
+    const { type, port: number = "0" } = port.one("target")?.attributes ?? {};
+    return type !== "virtio" && number === "0";
+  };
+  devices.remove([devices.all("serial"), devices.all("console")].flatMap((ports) => ports.find(isFirstPort) ?? []));
+  const serial = new Tag("serial", { type: "unix" }, new Tag("target", { port: 0 }));
+  serial.add("source", { mode: "bind", path: `${folder}/console.sock` });
+  serial.add("log", { file: `${folder}/console.log`, append: "on" });
+  devices.content.unshift(serial);
+  if (devices.all("graphics", "video").length > 0) {
+    devices.remove(devices.all("graphics").filter(({ attributes }) => attributes.type === "vnc"));
+    devices.add("graphics", { type: "vnc" }, new Tag("listen", { type: "socket" }));
+  }
+  const hasAgent = devices.all("channel").some((each) => each.one("target")?.attributes.name === AGENT_CHANNEL);
+  if (guest.spec.agent === "Enabled" && !hasAgent)
+    devices.add("channel", { type: "unix" }, new Tag("target", { type: "virtio", name: AGENT_CHANNEL }));
+}
+
+/** libvirt's own emulator keeps its state on one host, and deletes it with a transient domain. */
+function fillTpm(devices: Tag, guest: DomainGuest): void {
+  const emulated = devices.all("tpm").find((tpm) => tpm.one("backend")?.attributes.type === "emulator");
+  if (guest.spec.tpm === "Enabled") {
+    const source = new Tag("source", { type: "unix", mode: "connect", path: `${runtimeFolder(guest)}/${TPM_SOCKET}` });
+    (emulated ?? devices.add("tpm", { model: "tpm-tis" })).set("backend", { type: "external" }, source);
+  } else if (emulated !== undefined)
+    throw invalid(
+      `guest "${guest.name}": ${guest.spec.xml} has a TPM, whose state would be lost at each stop; set machine.tpm to Enabled`,
+    );
+}

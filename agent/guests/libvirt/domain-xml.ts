@@ -1,0 +1,102 @@
+/** The XML that libvirt gets: the administrator's, with all that Quorate answers for filled in. Pure. */
+import { createHash } from "node:crypto";
+import { type MachineAccelerator, stateVolumes } from "../../../crds/index.ts";
+import { guestId, imageFile, invalid } from "../names.ts";
+import { checkDefinition, type Uefi } from "../qemu/index.ts";
+import { type Backends, fillDevices, hostDevices } from "./domain-devices.ts";
+import { type DomainGuest, domainName } from "./shape.ts";
+import { Tag } from "./xml.ts";
+
+/** For a guest without `machine.xml`. */
+export const PLAIN_DOMAIN = `<domain>
+  <os><type arch="x86_64" machine="q35">hvm</type></os>
+  <features><acpi/><apic/></features>
+  <devices><video><model type="vga"/></video></devices>
+</domain>`;
+
+const QEMU_NAMESPACE = "http://libvirt.org/schemas/domain/qemu/1.0";
+const MIB = 1024 * 1024;
+
+export interface DomainSetup extends Backends {
+  readonly accelerator: MachineAccelerator;
+  /** A file without which QEMU does not start. */
+  readonly permit: string;
+  readonly uefi?: Uefi | undefined;
+  /** See `paddedMemory`. */
+  readonly paddedBytes?: number | undefined;
+  /** It waits for a migration. */
+  readonly isIncoming?: boolean;
+}
+
+/** Changes the domain. @returns what it uses of its host. @throws QuorateError InvalidDefinition */
+export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup): string[] {
+  checkDefinition(guest);
+  const { spec } = guest;
+  const mebibytes = Math.floor(guest.memoryBytes / MIB);
+  Object.assign(domain.attributes, { id: undefined, type: setup.accelerator === "KVM" ? "kvm" : "qemu" });
+  domain.set("name", {}, domainName(guest));
+  domain.set("uuid", {}, spec.uuid ?? (spec.isClone ? undefined : domain.one("uuid")?.text) ?? uuidOf(guest));
+  // Placement counts what the Guest says.
+  domain.set("memory", { unit: "MiB" }, String(mebibytes));
+  domain.remove(domain.all("currentMemory"));
+  domain.set("vcpu", { ...domain.one("vcpu")?.attributes, current: undefined }, String(guest.cpus));
+  // Only the start gate starts a guest again.
+  domain.set("on_poweroff", {}, "destroy");
+  const permit = new Tag("entry", { name: "opt/dev.quorate/permit", file: setup.permit });
+  domain.add("sysinfo", { type: "fwcfg" }, permit);
+  if (spec.cpuModel === "host")
+    domain.set("cpu", { mode: setup.accelerator === "KVM" ? "host-passthrough" : "maximum" });
+  else if (spec.cpuModel !== undefined) domain.set("cpu", {}, new Tag("model", {}, spec.cpuModel));
+  if (setup.accelerator === "TCG") {
+    const cache = new Tag("tb-cache", { unit: "MiB" }, String(Math.min(512, Math.max(32, mebibytes >> 1))));
+    domain.ensure("features").set("tcg", {}, cache);
+  }
+  fillBoot(domain, guest, setup);
+  const used = hostDevices(domain.ensure("devices"), guest);
+  fillDevices(domain, guest, setup);
+  const args = [...padding(domain, setup), ...(setup.isIncoming ? ["-incoming", "defer"] : [])];
+  if (args.length > 0)
+    domain.add("commandline", { xmlns: QEMU_NAMESPACE }, ...args.map((value) => new Tag("arg", { value })));
+  return used;
+}
+
+function fillBoot(domain: Tag, { name, spec }: DomainGuest, { uefi, disks, isIncoming }: DomainSetup): void {
+  const os = domain.ensure("os");
+  const machine = (isIncoming ? spec.started?.machineType : undefined) ?? spec.machineType;
+  if (machine !== undefined) os.ensure("type").attributes.machine = machine;
+  if (spec.kernel !== undefined) {
+    os.set("kernel", {}, imageFile(spec.kernel));
+    os.set("cmdline", {}, spec.commandLine ?? "console=ttyS0");
+    if (spec.initrd !== undefined) os.set("initrd", {}, imageFile(spec.initrd));
+  }
+  const variables = disks.find(({ volume }) => volume === stateVolumes(spec).uefi);
+  if (uefi === undefined || variables === undefined) {
+    if (os.attributes.firmware === "efi" || os.one("loader")?.attributes.type === "pflash" || os.one("nvram"))
+      throw invalid(
+        `guest "${name}": ${spec.xml} has UEFI, whose variables would stay on one host; set machine.firmware to UEFI`,
+      );
+    return;
+  }
+  os.attributes.firmware = undefined;
+  os.remove(os.all("firmware"));
+  os.set("loader", { readonly: "yes", type: "pflash", secure: uefi.needsSmm ? "yes" : "no" }, uefi.code);
+  // The volume is larger than the variables.
+  const slices = new Tag("slices", {}, new Tag("slice", { type: "storage", offset: 0, size: uefi.variablesBytes }));
+  const [type, key] = variables.device === undefined ? ["file", "file"] : ["block", "dev"];
+  os.set("nvram", { type }, new Tag("source", { [key]: variables.path }, slices));
+  if (uefi.needsSmm) domain.ensure("features").set("smm", { state: "on" });
+}
+
+/** libvirt rounds memory to MiB, so the machine gets another block of it. */
+function padding(domain: Tag, { paddedBytes }: DomainSetup): string[] {
+  const isPlain = domain.all("memoryBacking", "maxMemory").length === 0 && !domain.one("cpu")?.one("numa");
+  if (paddedBytes === undefined || !isPlain) return [];
+  const backend = `memory-backend-ram,id=padded.ram,size=${paddedBytes}`;
+  return ["-object", backend, "-machine", "memory-backend=padded.ram", "-m", `size=${paddedBytes / 1024}k`];
+}
+
+/** The same wherever the guest runs. */
+function uuidOf(guest: DomainGuest): string {
+  const digest = createHash("sha256").update(`${guestId(guest)}/${guest.vmid}`);
+  return digest.digest("hex").replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+}

@@ -1,0 +1,133 @@
+/** What the driver asks of the host's libvirtd. Not by virsh: a process for each command would lengthen every pause of a guest. */
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import type { GuestKey } from "../driver.ts";
+import type { QmpEvent } from "../qemu/index.ts";
+import { domainName } from "./shape.ts";
+import { type Reader, Refusal, Wire } from "./wire.ts";
+
+const [REMOTE, QEMU] = [0x20008086, 0x20008087];
+const CALLS = {
+  open: [REMOTE, 1],
+  close: [REMOTE, 2],
+  capabilities: [REMOTE, 7],
+  create: [REMOTE, 10],
+  destroy: [REMOTE, 12],
+  lookUp: [REMOTE, 23],
+  listAuthentications: [REMOTE, 66],
+  isPersistent: [REMOTE, 151],
+  undefine: [REMOTE, 231],
+  monitorCommand: [QEMU, 1],
+  agentCommand: [QEMU, 3],
+  watchMonitor: [QEMU, 4],
+} as const;
+
+const NO_DOMAIN = 42;
+const START_PAUSED = 1;
+/** With its managed save and its records of snapshots and checkpoints, but not the file of its UEFI variables. */
+const UNDEFINE = 1 | 2 | 8 | 16;
+const TIMEOUT_MS = 5_000;
+/** A daemon that has just started probes QEMU first. */
+const PATIENT_MS = 180_000;
+const AGENT_SECONDS = 75;
+
+/** A connection about the domain of one guest. Errors: `NoAnswer`, `QmpRefused`. */
+export class Domain implements Disposable {
+  readonly #wire: Wire;
+  readonly #key: GuestKey;
+  #reference: Buffer | undefined;
+
+  private constructor(wire: Wire, key: GuestKey) {
+    this.#wire = wire;
+    this.#key = key;
+  }
+
+  /** The domain need not exist. @param isPatient it waits for a daemon that starts */
+  static async connect(host: Host, key: GuestKey, isPatient = false): Promise<Domain> {
+    const wire = await Wire.connect(host);
+    const timeoutMs = isPatient ? PATIENT_MS : TIMEOUT_MS;
+    try {
+      // With this call, libvirtd spares root the question to polkit.
+      await wire.call(CALLS.listAuthentications, [], timeoutMs);
+      await wire.call(CALLS.open, [1, "qemu:///system", 0], timeoutMs);
+      return new Domain(wire, key);
+    } catch (error) {
+      wire.close();
+      throw error;
+    }
+  }
+
+  get isClosed(): boolean {
+    return this.#wire.isClosed;
+  }
+
+  /** The user and the group that libvirt runs QEMU as. */
+  async user(): Promise<{ uid: number; gid: number }> {
+    const capabilities = (await this.#wire.call(CALLS.capabilities, [], PATIENT_MS)).string();
+    const [, uid = 0, gid = 0] = /<baselabel[^>]*>\+(\d+):\+(\d+)</.exec(capabilities)?.map(Number) ?? [];
+    return { uid, gid };
+  }
+
+  /** Starts it as a transient domain. */
+  async create(xml: string, isPaused: boolean): Promise<void> {
+    this.#reference = (await this.#wire.call(CALLS.create, [xml, isPaused ? START_PAUSED : 0], PATIENT_MS)).domain();
+  }
+
+  async destroy(): Promise<void> {
+    await this.#wire.call(CALLS.destroy, [await this.#found()], TIMEOUT_MS);
+  }
+
+  /** Removes a definition that somebody has stored, with its autostart and its managed save. A running domain runs on. */
+  async makeTransient(): Promise<void> {
+    try {
+      const domain = await this.#found();
+      if ((await this.#wire.call(CALLS.isPersistent, [domain], TIMEOUT_MS)).int() === 1)
+        await this.#wire.call(CALLS.undefine, [domain, UNDEFINE], TIMEOUT_MS);
+    } catch (error) {
+      if (!(error instanceof Refusal && error.code === NO_DOMAIN)) throw error;
+    }
+  }
+
+  /** A command of QMP, which libvirt passes through. */
+  async command(execute: string, args?: Readonly<Record<string, unknown>>, timeoutMs = TIMEOUT_MS): Promise<unknown> {
+    const command = JSON.stringify({ execute, arguments: args });
+    const answer = await this.#wire.call(CALLS.monitorCommand, [await this.#found(), command, 0], timeoutMs);
+    return returned(answer.string());
+  }
+
+  /** A command for the guest agent, whose channel libvirt holds. The guest may answer anything. */
+  async agentCommand(execute: string): Promise<unknown> {
+    const args = [await this.#found(), JSON.stringify({ execute }), AGENT_SECONDS, 0];
+    return returned((await this.#wire.call(CALLS.agentCommand, args, PATIENT_MS)).optionalString() ?? "{}");
+  }
+
+  async watch(onEvent: (event: QmpEvent) => void): Promise<void> {
+    this.#wire.onEvent = (message) => onEvent(eventOf(message));
+    await this.#wire.call(CALLS.watchMonitor, [1, await this.#found(), 0, 0], TIMEOUT_MS);
+  }
+
+  /** libvirtd logs an error for a client that leaves without a word. */
+  [Symbol.dispose](): void {
+    const close = () => this.#wire.close();
+    this.#wire.onEvent = () => {};
+    this.#wire.call(CALLS.close, [], TIMEOUT_MS).then(close, close);
+  }
+
+  async #found(): Promise<Buffer> {
+    this.#reference ??= (await this.#wire.call(CALLS.lookUp, [domainName(this.#key)], TIMEOUT_MS)).domain();
+    return this.#reference;
+  }
+}
+
+function returned(text: string): unknown {
+  const answer = JSON.parse(text) as { return?: unknown; error?: { desc?: string } };
+  if (answer.error === undefined) return answer.return;
+  throw new QuorateError("QmpRefused", `QEMU refused: ${answer.error.desc ?? "no reason given"}`);
+}
+
+function eventOf(message: Reader): QmpEvent {
+  const [_callback, _domain, event] = [message.int(), message.domain(), message.string()];
+  // Its time.
+  for (let word = 0; word < 3; word++) message.int();
+  return { event, data: JSON.parse(message.optionalString() ?? "null") };
+}

@@ -1,0 +1,82 @@
+/** What the host shows of domains while libvirtd does not answer: Quorate's record of each start, and the process. */
+import type { Host } from "../../host/index.ts";
+import type { GuestKey } from "../driver.ts";
+import { guestId } from "../names.ts";
+import { type DomainGuest, domainName } from "./shape.ts";
+
+const RECORDS = "/run/quorate/libvirt";
+const PID_FILES = "/run/libvirt/qemu";
+
+/** Written before libvirt is asked to start the domain, and removed when its process is gone. */
+export interface Started {
+  readonly guest: DomainGuest;
+  readonly hostDevices: readonly string[];
+  readonly macAddresses: readonly string[];
+  /** The model that its XML names, or `host`. */
+  readonly cpuModel: string;
+  /** Both when it has started. */
+  readonly pid?: number;
+  readonly startedAt?: string;
+}
+
+export async function writeRecord(host: Host, started: Started): Promise<void> {
+  await host.writeFileAtomic(recordOf(started.guest), JSON.stringify(started), { mode: 0o600, untilReset: true });
+}
+
+export async function readRecord(host: Host, key: GuestKey): Promise<Started | undefined> {
+  const text = await host.readFile(recordOf(key));
+  return text && (JSON.parse(String(text)) as Started);
+}
+
+export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
+  await host.removeFile(recordOf(key));
+}
+
+/** The guests with a record, or whose name a domain has. They may have ended. */
+export async function tracedGuests({ folders }: Host): Promise<GuestKey[]> {
+  const files = (await Promise.all([folders.list(RECORDS), folders.list(PID_FILES)])).flat();
+  const keys = files.flatMap((file) => {
+    const [, namespace, name] = /^quorate-([a-z0-9-]+)\.([a-z0-9-]+)\.(?:json|pid)$/.exec(file) ?? [];
+    return namespace === undefined || name === undefined ? [] : { namespace, name };
+  });
+  return [...new Map(keys.map((key) => [`${key.namespace}.${key.name}`, key])).values()];
+}
+
+/** The domain's QEMU, as long as a thread of it is left. */
+export async function pidOf(host: Host, key: GuestKey): Promise<number | undefined> {
+  const [started, pidFile] = await Promise.all([
+    readRecord(host, key),
+    host.readFile(`${PID_FILES}/${domainName(key)}.pid`),
+  ]);
+  for (const pid of new Set([started?.pid ?? 0, Number(String(pidFile))])) {
+    if (!(pid > 0)) continue;
+    const commandLine = await ofProcess(host, pid, "cmdline");
+    if (commandLine.includes(`guest=${domainName(key)},`)) return pid;
+    // A process that is ending has no command line, but a thread of it may still be writing.
+    const status = commandLine === "" ? await ofProcess(host, pid, "status") : "";
+    if (/^Name:\tqemu/.test(status) && !(/^State:\tZ/m.test(status) && /^Threads:\t1$/m.test(status))) return pid;
+  }
+  return undefined;
+}
+
+/** The unit of systemd that has the process: a scope of its own where systemd-machined runs. */
+export async function unitOfProcess(host: Host, pid: number): Promise<string | undefined> {
+  const [, path = ""] = /^(?:0:|\d+:name=systemd):(.*)$/m.exec(await ofProcess(host, pid, "cgroup")) ?? [];
+  return path.split("/").findLast((name) => /^(machine-qemu.*\.scope|(libvirtd|virtqemud)\.service)$/.test(name));
+}
+
+/** QEMU reads it when it starts. So neither autostart nor a saved state nor a person can start the domain past the start gate. */
+export function permitOf(key: GuestKey): string {
+  return `${RECORDS}/${guestId(key)}.permit`;
+}
+
+async function ofProcess(host: Host, pid: number, file: string): Promise<string> {
+  const text = await host.readFile(`/proc/${pid}/${file}`).catch((error: unknown) => {
+    if (!String(error).includes("ESRCH")) throw error;
+  });
+  return String(text ?? "");
+}
+
+function recordOf(key: GuestKey): string {
+  return `${RECORDS}/${domainName(key)}.json`;
+}
