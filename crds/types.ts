@@ -1347,6 +1347,10 @@ export interface NodeMachines {
    * The bridges of the host.
    */
   bridges?: string[];
+  /**
+   * Absent while the host has no socket of libvirtd or virtqemud. Then no guest of the driver Libvirt is placed on it.
+   */
+  libvirt?: NodeLibvirt;
 }
 
 /**
@@ -1354,6 +1358,16 @@ export interface NodeMachines {
  */
 export type MachineAccelerator = "KVM" | "TCG";
 export const MachineAccelerator = ["KVM", "TCG"] as const;
+
+/**
+ * Absent while the host has no socket of libvirtd or virtqemud. Then no guest of the driver Libvirt is placed on it.
+ */
+export interface NodeLibvirt {
+  /**
+   * The files in the image folder whose names end in .xml.
+   */
+  xmlFiles: string[];
+}
 
 /**
  * What the host has for containers. Absent without LXC, and then no container is placed on it.
@@ -2902,10 +2916,15 @@ export interface GuestMachine {
   agent: "Enabled" | "Disabled";
   /**
    * Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Definition of a libvirt
-   * domain, a template in which the volumes are filled in. Driver Libvirt only. Default: one is made from the other
-   * fields.
+   * domain. A disk whose target has the name of a volume gets that volume. Driver Libvirt only. Default: one is made
+   * from the other fields.
    */
   xml?: string;
+  /**
+   * The only nodes that may run the domain of xml. A domain with a device, a disk or a folder of the host does not start
+   * without it. Default: all that have libvirt and the file.
+   */
+  nodeNames?: string[];
 }
 
 /**

@@ -636,6 +636,22 @@ spec:
                         type: string
                         maxLength: 15
                         description: Name of one bridge.
+                    libvirt:
+                      title: NodeLibvirt
+                      type: object
+                      required:
+                        - xmlFiles
+                      description: Absent while the host has no socket of libvirtd or virtqemud. Then no guest of the driver Libvirt is placed on it.
+                      properties:
+                        xmlFiles:
+                          type: array
+                          maxItems: 256
+                          x-kubernetes-list-type: atomic
+                          description: The files in the image folder whose names end in .xml.
+                          items:
+                            type: string
+                            maxLength: 128
+                            description: Name of one file.
                 containers:
                   title: NodeContainers
                   type: object

@@ -1256,6 +1256,10 @@ spec:
                       fieldPath: .xml
                       reason: FieldValueForbidden
                       message: xml replaces kernel, initrd, commandLine and networks; remove them, or remove xml
+                    - rule: has(self.xml) || !has(self.nodeNames)
+                      fieldPath: .nodeNames
+                      reason: FieldValueForbidden
+                      message: nodeNames is for a domain with devices of the host; set xml, or restrict the guest by an HARule
                     - rule: has(self.kernel) || !(has(self.initrd) || has(self.commandLine))
                       fieldPath: .kernel
                       reason: FieldValueRequired
@@ -1649,11 +1653,24 @@ spec:
                       minLength: 1
                       maxLength: 128
                       description: >-
-                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Definition of a libvirt domain, a
-                        template in which the volumes are filled in. Driver Libvirt only. Default: one is made from the other fields.
+                        Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Definition of a libvirt domain. A disk
+                        whose target has the name of a volume gets that volume. Driver Libvirt only. Default: one is made from the other fields.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                    nodeNames:
+                      type: array
+                      minItems: 1
+                      maxItems: 64
+                      x-kubernetes-list-type: set
+                      description: >-
+                        The only nodes that may run the domain of xml. A domain with a device, a disk or a folder of the host does not start without
+                        it. Default: all that have libvirt and the file.
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        description: Name of a ClusterNode.
                 container:
                   title: GuestContainer
                   type: object
