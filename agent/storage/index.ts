@@ -24,6 +24,7 @@ export {
   ownerId,
   type SetOwner,
   snapshotName,
+  timeInName,
   type VolumeId,
   type VolumeRef,
   volumeName,
