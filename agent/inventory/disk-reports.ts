@@ -46,14 +46,18 @@ export function missingDisks(
 type Lineage = Partial<Stamp> & Pick<DiskReport, "snapshotName">;
 
 function ofVersion({ name, stamp, createdAt }: Version): Lineage {
-  return { snapshotName: name, dataTime: rfc3339(createdAt * 1000), ...stamp };
+  return { snapshotName: name, dataTime: rfc3339(createdAt * 1000), ...(stamp && withoutEpoch(stamp)) };
 }
 
 function ofOwnDisk({ stamp, versions }: VolumeState): Lineage {
   const newest = versions.at(-1);
   if (stamp === undefined) return {};
   // It was taken over from a copy, and has not been run with.
-  if (stamp.sequence > 0) return { ...stamp, ...(newest && { snapshotName: newest.name }) };
+  if (stamp.sequence > 0) return { ...withoutEpoch(stamp), ...(newest && { snapshotName: newest.name }) };
   const { dataTime } = newest?.stamp?.run === stamp.run ? newest.stamp : stamp;
   return { run: stamp.run, final: true, dataTime };
+}
+
+function withoutEpoch({ epoch: _, ...stamp }: Stamp): Lineage {
+  return stamp;
 }

@@ -1,8 +1,44 @@
-export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
-export { newestCompleteSet } from "./planner.ts";
-export type { ReplicationParts, ReplicationRequest } from "./request.ts";
+export { forward } from "./forward.ts";
+export { FREEZES_FROM_SECONDS, retentionOf } from "./job-runner.ts";
+export { type MirroredGuests, NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
+export { epochOn, newestCompleteSet } from "./planner.ts";
+export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 export { replicate } from "./run.ts";
+export { RunDisplay } from "./run-display.ts";
 export { SourceTurns } from "./source-turns.ts";
 export type { ReplicationTarget, VolumeStream } from "./target.ts";
-export { type Channel, count, list, number, RateLimit, record, text, textThat } from "./transfer/index.ts";
+export {
+  abortReceives,
+  answer,
+  boolean,
+  type Channel,
+  Connection,
+  count,
+  Listeners,
+  limitUnproven,
+  list,
+  longText,
+  MAX_REQUEST_BYTES,
+  messageIn,
+  number,
+  type Of,
+  OUT_OF_TOUCH_MS,
+  optional,
+  RateLimit,
+  type Receive,
+  type Request,
+  type Result,
+  record,
+  refusal,
+  resultIn,
+  type ServedVolumes,
+  SILENCE_MS,
+  serveRequests,
+  TLS_SETTINGS,
+  type TlsIdentity,
+  TransferClient,
+  text,
+  textThat,
+  type Verdict,
+} from "./transfer/index.ts";
 export type { Transport } from "./transport.ts";

@@ -69,7 +69,7 @@ interface How {
 }
 
 /** A guest is not frozen more often than this. */
-const FREEZES_FROM_SECONDS = 60;
+export const FREEZES_FROM_SECONDS = 60;
 const CLAIM_AGAIN_MS = 100;
 /** A run that ends passes its place on for so long after a tick. Without ticks, the host may have lost its quorum. */
 const TICK_HOLDS_MS = 2_000;
@@ -385,7 +385,7 @@ function sharedId(id: string): string {
   return `two ReplicationJobs of the guest have the id ${id}, so it is not known whose copies are whose; delete one of them`;
 }
 
-function retentionOf({ spec: { retention } }: ReplicationJob): Retention {
+export function retentionOf({ spec: { retention } }: { spec: Pick<ReplicationJob["spec"], "retention"> }): Retention {
   return {
     source: Math.max(1, retention.source.last),
     target: Math.max(1, retention.target.last),

@@ -5,14 +5,14 @@ import type { NodeCaches } from "../caches.ts";
 import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../guests/index.ts";
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
-import type { SetOwner, Storages } from "../storage/index.ts";
+import { jobVmid, type SetOwner, type Storages } from "../storage/index.ts";
 import { Turns } from "../turns.ts";
 import { watchOf } from "../watch.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
-import { targetOf } from "./job-status.ts";
+import { nodesOf, targetOf } from "./job-status.ts";
 import type { QuiesceLevel, ReplicationParts } from "./request.ts";
 import { RunsBack } from "./runs-back.ts";
 import {
@@ -24,6 +24,7 @@ import {
   TransferClient,
   type TransferPeer,
   type TransferServer,
+  type Verdict,
 } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
@@ -42,6 +43,21 @@ export interface NodeReplicationOptions
   readonly report: () => Promise<void>;
   /** [TLS with this node's certificate] */
   readonly transport?: Transport;
+}
+
+/** What replication must know of mirrors. */
+export interface MirroredGuests {
+  /** The guest's disks here are a peer's to write, or are about to change their role. No snapshot of them is made. */
+  isBarred(guest: string): boolean;
+  /** As `Admission.vmidOf`, for standby copies. */
+  vmidOf(uid: string): number | undefined;
+  /** Whether this node may forward a standby copy here. Undefined: the vmid is of none. */
+  mayForward(vmid: number, from: string): Verdict | undefined;
+  /** As `Admission.hasFileSystems`, for standby copies. */
+  hasFileSystems(vmid: number): boolean;
+  /** A node has sent something for this vmid. */
+  onReceived(vmid: number): void;
+  abortReceives(vmid: number): Promise<void>;
 }
 
 /** How a Migration wants its data sent. */
@@ -82,6 +98,7 @@ export class NodeReplication {
   #channels: ChannelHandler | undefined;
   #isAwaited: (peer: string) => boolean = () => false;
   readonly #starts = new Turns();
+  #mirrored: MirroredGuests | undefined;
   #branchesKept = 0;
   #identityAt = Number.NEGATIVE_INFINITY;
 
@@ -94,7 +111,10 @@ export class NodeReplication {
       connect: (...peer) => new TransferClient(...peer),
     };
     this.#migrations = watchOf(options, MIGRATIONS);
-    this.#claims = new Claims(clock, options.isArriving);
+    this.#claims = new Claims(
+      clock,
+      (guest) => options.isArriving?.(guest) || this.#mirrored?.isBarred(guest) === true,
+    );
     this.#runsBack = new RunsBack((name) => caches.guest(name));
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#jobs = new JobRunner({
@@ -144,7 +164,41 @@ export class NodeReplication {
 
   /** Ends all transfers that still write to this guest's volumes on this host. */
   async abortReceives(vmid: number): Promise<void> {
-    await this.#server?.abortReceives(vmid);
+    await Promise.all([this.#server?.abortReceives(vmid), this.#mirrored?.abortReceives(vmid)]);
+  }
+
+  /** What mirrors use of this node's replication. */
+  get forMirrors() {
+    const { caches, isAtRest } = this.#options;
+    const nodes = () => caches.nodes().map(({ metadata }) => metadata.name);
+    const mayHave = (vmid: number) =>
+      nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
+    return {
+      serve: (mirrored: MirroredGuests) => {
+        this.#mirrored = mirrored;
+      },
+      identity: async () =>
+        (await this.#transport.identity.current(transferAddresses(caches.self(), caches.cluster()).slice(-1))).identity,
+      addresses: (network?: string) => transferAddresses(caches.self(), caches.cluster(), network),
+      /** The nodes for which snapshots of this vmid are kept. */
+      surroundings: (vmid: number) => ({ nodes: nodes(), mayHave: mayHave(vmid) }),
+      source: (guest: Guest) => ({ isAtRest: () => isAtRest(guest), quiesce: this.#quiesce(guest, false) }),
+      target: async (node: string, guest: string) =>
+        this.#transport.connect(await this.#peer(node, { metadata: { name: guest } }), this.#options.clock),
+      claimForRun: (guest: string) => this.claimForSet(guest, "mirror"),
+      /** `Claims.exclusive`. Runs that are in the way are aborted. */
+      claimAlone: (guest: string) => this.claimForMove(guest, ""),
+      isLeaving: (guest: string) => this.#isLeaving(guest),
+      mayRun: (guest: string) => this.#running(guest) !== false,
+      abortReceives: (vmid: number) => this.abortReceives(vmid),
+      onKept: () => void this.#branchesKept++,
+    };
+  }
+
+  /** One that is about to start counts as well: it may have its disks already. */
+  #running(guest: string): boolean | "unknown" {
+    const { guests, isArriving } = this.#options;
+    return guests.listed().has(guest) || isArriving?.(guest) || guests.running(guest);
   }
 
   /** Sends the last difference to the guest's new node, in the way that its Migration asks for, if it has one. */
@@ -258,6 +312,7 @@ export class NodeReplication {
    */
   async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
+    if (this.#mirrored?.isBarred(guest.metadata.name)) return;
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
@@ -274,7 +329,7 @@ export class NodeReplication {
     over.abort();
   }
 
-  #jobTo(target: string, { metadata }: Guest): ReplicationJob | undefined {
+  #jobTo(target: string, { metadata }: Pick<Guest, "metadata">): ReplicationJob | undefined {
     return this.#options.caches.jobs().find((job) => job.spec.guestName === metadata.name && targetOf(job) === target);
   }
 
@@ -324,25 +379,23 @@ export class NodeReplication {
   }
 
   async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
-    const { node, host, log, storages, caches, guests } = this.#options;
-    // One that is about to start counts as well: it may have its disks already.
-    const running = (guest: string) =>
-      guests.listed().has(guest) || this.#options.isArriving?.(guest) || guests.running(guest);
-    const admission = new Admission({ node, ...caches.admission, running });
+    const { node, host, log, storages, caches } = this.#options;
+    const admission = new Admission({ node, ...caches.admission, running: (guest) => this.#running(guest) });
     this.#server = await this.#transport.serve({
       host,
       storage: (name) => storages.of(name),
       identity,
       listen: { address, port: DEFAULT_PORT },
       isMember: (peer) => this.#isAwaited(peer) || admission.isMember(peer),
-      vmidOf: (uid) => admission.vmidOf(uid),
+      vmidOf: (uid) => admission.vmidOf(uid) ?? this.#mirrored?.vmidOf(uid),
       mayList: async (vmid, from) => {
-        const verdict = admission.mayList(vmid, from);
+        const verdict = this.#mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
         if (verdict.allowed) await this.#runsBack.begins(vmid, from);
         return verdict;
       },
-      mayReceive: async (vmid, from) => admission.mayReceive(vmid, from),
-      hasFileSystems: (vmid) => admission.hasFileSystems(vmid),
+      mayReceive: async (vmid, from) => this.#mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
+      onChanged: (vmid) => this.#mirrored?.onReceived(vmid),
+      hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.#mirrored?.hasFileSystems(vmid) === true,
       sharedLimit: (address) => this.#bandwidth.receivingAt(address),
       report: this.#options.report,
       channels: () => this.#channels,
@@ -377,7 +430,7 @@ export class NodeReplication {
     };
   }
 
-  async #peer(targetName: string, guest: Guest, way?: Way): Promise<TransferPeer> {
+  async #peer(targetName: string, guest: Pick<Guest, "metadata">, way?: Way): Promise<TransferPeer> {
     const { caches } = this.#options;
     const endpoint = caches.node(targetName)?.status?.agent?.transferEndpoint;
     if (endpoint?.address === undefined) {

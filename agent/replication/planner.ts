@@ -79,12 +79,16 @@ export type ExistingSnapshots = NonNullable<ReplicationJobSpec["existingSnapshot
 
 const ALL: Others = { counts: () => true };
 
-/** Plans the next run from the source to the target. Called before the run makes its own version. */
+/**
+ * Plans the next run from the source to the target. Called before the run makes its own version.
+ * @param carried the versions that the target is to get as well, oldest first
+ */
 export function planVolume(
   source: VolumeState,
   target: VolumeState,
   others: Others = ALL,
   existing: ExistingSnapshots = "Skip",
+  carried: readonly Version[] = alwaysSent(source, others),
 ): VolumePlan {
   const conflict = (reason: ConflictReason, sentence: string): VolumePlan => ({
     kind: "conflict",
@@ -105,7 +109,7 @@ export function planVolume(
   // A first copy may take several runs. It has ended when a version of its own job has arrived.
   const isFirst =
     !target.exists || (target.replicaOf !== undefined && versionsOfJob(target, target.replicaOf).length === 0);
-  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : alwaysSent(source, others);
+  const wanted = isFirst && existing === "Send" ? inOrder(source.versions) : [...carried];
   if (!target.exists) return { kind: "full", ...withResumed(wanted, source, target) };
   if (target.versions.length === 0) {
     return conflict(
@@ -317,6 +321,28 @@ export function planCleanup(
 }
 
 /**
+ * As `planCleanup`, for a mirror. The sites share only the mirror's versions. So one also stays, at both sites, while it is the newest that some
+ * other node of either site has: after a failover to that node, the mirror goes on from it.
+ * @param target its agent marks the versions with which other nodes end
+ */
+export function planMirrorCleanup(
+  job: JobId,
+  source: VolumeState,
+  target: VolumeState,
+  retention: Retention,
+  others: Others,
+): ReturnType<typeof planCleanup> {
+  const bases = (side: VolumeState, other: VolumeState, ends: readonly Version[]) =>
+    ends.map((end) => newestCommon([...before(side.versions, end), end], other.versions)?.id);
+  const marked = target.versions.filter(({ newestOn = [] }) => newestOn.length > 0);
+  const kept = new Set([...bases(source, target, neededBy(source, others)), ...bases(target, source, marked)]);
+  const own = new Set([...versionsOfJob(source, job), ...versionsOfJob(target, job)].map(({ id }) => id));
+  const goes = ({ id }: VersionRef) => own.has(id) && !kept.has(id);
+  const old = planCleanup(job, source, target, retention, others);
+  return { source: old.source.filter(goes), target: old.target.filter(goes) };
+}
+
+/**
  * When a job changes its direction, the history that its grids have kept is on the other side, and cannot be sent any more. So it stays where it is,
  * for as long as its grid would have kept it.
  */
@@ -357,6 +383,11 @@ export function newestCompleteSet(
   if (complete === undefined) return undefined;
   const ahead = volumes.filter((volume) => volume.versions.at(-1)?.name !== complete.name || isWritten(volume));
   return { name: complete.name, createdAt: complete.createdAt, ahead };
+}
+
+/** The highest epoch of a mirror that these volumes record; 0 without one. */
+export function epochOn(volumes: readonly VolumeState[]): number {
+  return volumes.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.epoch ?? 0), 0);
 }
 
 /** As it is on the source. */

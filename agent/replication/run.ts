@@ -1,3 +1,4 @@
+import { rfc3339 } from "../../kube/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { takeSet } from "../snapshots/index.ts";
@@ -14,7 +15,14 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { type ConflictReason, newestCompleteSet, planVolume, type Retention, type VolumePlan } from "./planner.ts";
+import {
+  type ConflictReason,
+  epochOn,
+  newestCompleteSet,
+  planVolume,
+  type Retention,
+  type VolumePlan,
+} from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SourceTurns } from "./source-turns.ts";
@@ -134,7 +142,17 @@ class Run {
 
   async #stamp(disks: readonly VolumeState[]): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    return nextStamp(disks, { atRest, wallMs: this.#clock.wallMs() });
+    const wallMs = this.#clock.wallMs();
+    const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs }), this.#request];
+    if (mirror === undefined) return stamp;
+    if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
+      throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);
+    const epoch = epochOn(disks);
+    if (epoch <= mirror.epoch) return { ...stamp, ...mirror, dataTime: rfc3339(wallMs) };
+    throw new QuorateError(
+      "StaleEpoch",
+      `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,
+    );
   }
 
   async #confirm(copies: readonly VolumeState[], startedMs: number): Promise<ReplicationSuccess | undefined> {
@@ -178,14 +196,14 @@ class Run {
 
   /** Checks both sides first. Problems are found before anything is changed and before the guest is quiesced. */
   #plan(here: readonly VolumeState[], there: readonly VolumeState[]): VolumeRun[] {
-    const { volumes, target, settings } = this.#request;
+    const { volumes, target, settings, mirror } = this.#request;
     const planned: VolumeRun[] = [];
     const conflicts: Extract<VolumePlan, { kind: "conflict" }>[] = [];
     volumes.forEach((ref, i) => {
       const [source, copy] = [here[i], there[i]];
       if (source === undefined || copy === undefined)
         throw new QuorateError("InternalError", `no state of ${volumeName(ref)}`);
-      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots);
+      const plan = planVolume(source, copy, this.#others, settings?.existingSnapshots, mirror && []);
       if (plan.kind === "conflict") conflicts.push(plan);
       else planned.push(this.#volumeRun(ref, source, copy, plan));
     });

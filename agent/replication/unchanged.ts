@@ -21,7 +21,7 @@ export interface Compared {
  * @returns undefined if a snapshot has to be sent
  */
 export async function confirmUnchanged(
-  { job }: ReplicationRequest,
+  { job, mirror }: ReplicationRequest,
   { target }: Pick<ReplicationParts, "target">,
   volumes: readonly Compared[],
   stamp: Stamp,
@@ -35,8 +35,11 @@ export async function confirmUnchanged(
     const at = disk?.versions.findIndex(({ id }) => id === last.id) ?? -1;
     // A snapshot of a user or a backup has to travel, even if nothing was written.
     if (at < 0 || disk?.versions.slice(at + 1).some((newer) => isOwnerId(newer.job))) return undefined;
+    // Each site counts the runs itself.
+    const { run, epoch = 0 } = (mirror === undefined ? last : disk?.versions[at])?.stamp ?? {};
+    if (mirror !== undefined && epoch !== mirror.epoch) return undefined;
     // The storage is asked even about a final copy: somebody may have started the guest by hand, which no run counts.
-    if (last.stamp.run !== stamp.run || (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
+    if (run !== stamp.run || (await storage?.isUnchanged?.(ref, last)) !== true) return undefined;
     current.push({ ref, last });
   }
   for (const { ref, last } of current) await target.confirm(job, ref, last, stamp);

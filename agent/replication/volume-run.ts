@@ -13,7 +13,16 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { bothCan, leftovers, mayBranch, planCleanup, type Retention, stepsOf, type VolumePlan } from "./planner.ts";
+import {
+  bothCan,
+  leftovers,
+  mayBranch,
+  planCleanup,
+  planMirrorCleanup,
+  type Retention,
+  stepsOf,
+  type VolumePlan,
+} from "./planner.ts";
 import { ProgressMeter } from "./progress.ts";
 import type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 import type { RunLog } from "./run-log.ts";
@@ -102,7 +111,7 @@ export class VolumeRun {
     const steps = stepsOf(this.plan, newest, now, this.#planned.target);
     this.#made = { newest, now, steps };
     await this.#guarantee.restsOn(name);
-    await this.#guarantee.begins(now, this.#base, steps, whole);
+    if (this.#isMarked) await this.#guarantee.begins(now, this.#base, steps, whole);
   }
 
   /** Brings the target to that version. */
@@ -112,7 +121,7 @@ export class VolumeRun {
     const meter = new ProgressMeter(this.ref.volume, clock, bytesAfter(this.#base, now), parts.onProgress);
     let bytes = 0;
     for (const [i, step] of steps.entries()) {
-      const marks = step.to === newest ? this.#guarantee.marksFor(now, newest) : undefined;
+      const marks = step.to === newest && this.#isMarked ? this.#guarantee.marksFor(now, newest) : undefined;
       const stream = (how: Step) => this.#stream(how, marks, meter);
       // The tool that made it must not remove it while it is the only common one.
       if (step.isForeign) await this.#guarantee.restsOn(step.to.name);
@@ -245,6 +254,7 @@ export class VolumeRun {
   /** What is to be removed from each side, after the run has been recorded. */
   old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
     const { request, retention, others } = this.#context;
+    if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
     const here = this.#guarantee.afterArrival(source, this.#begun().newest);
     return planCleanup(request.job, here, copy, retention, others, request.jobs);
   }
@@ -264,10 +274,8 @@ export class VolumeRun {
     this.#stays(kept);
     const gone = new Set(unused.map(({ name }) => name));
     for (const name of kept) gone.delete(name);
-    await this.#guarantee.arrived(
-      source.versions.filter(({ name }) => !gone.has(name)),
-      newest,
-    );
+    const left = source.versions.filter(({ name }) => !gone.has(name));
+    if (this.#isMarked) await this.#guarantee.arrived(left, newest);
     const ofOthers = source.versions.filter((version) => version.job === undefined && version.holds > 0);
     await this.#guarantee.releaseStale([...kept, ...ofOthers.map(({ name }) => name)], jobs);
     await this.#guarantee.moveCursor(source, newest, jobs);
@@ -280,6 +288,11 @@ export class VolumeRun {
     const free = old.filter((one) => !isShared(one));
     const kept = free.length === 0 ? [] : (await this.storage.discard(this.ref, job, free, versions)).kept;
     return [...old.filter(isShared).map(({ name }) => name), ...kept];
+  }
+
+  /** Whether the target is a node, whose newest version is marked. */
+  get #isMarked(): boolean {
+    return this.#context.request.mirror === undefined;
   }
 
   #stays(names: readonly string[]): void {

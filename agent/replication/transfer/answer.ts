@@ -42,6 +42,8 @@ export interface ServedVolumes {
   readonly sharedLimit?: (address: string) => Limit | undefined;
   /** Resolves when the node has reported its disks. A guest's last data are acknowledged only then. */
   readonly report?: () => Promise<void>;
+  /** A request has ended that may have changed volumes of this vmid. */
+  readonly onChanged?: (vmid: number) => void;
   /** A branch was kept. */
   readonly onKept?: () => void;
   readonly log: Logger;
@@ -60,7 +62,8 @@ export interface Receive {
 /** What all connections of a server share. */
 export interface Streams {
   readonly receives: Map<string, Receive>;
-  readonly plain: PlainStreams;
+  /** Absent: no stream comes in the clear. */
+  readonly plain?: PlainStreams;
 }
 
 const CLEAN_UP_MS = 5_000;
@@ -84,9 +87,10 @@ export async function answer(
   const limit = options.sharedLimit?.(connection.addresses.local);
   // Only a stream in frames can be paced.
   const isBare = request.op === "receive" && request.bare && limit === undefined;
-  using socket = isBare ? await admit().then(() => plain.invite(connection)) : undefined;
+  using socket = isBare && plain ? await admit().then(() => plain.invite(connection)) : undefined;
   await earlierChange(volume, receives, options.clock ?? systemClock);
   await admit();
+  using _changed = { [Symbol.dispose]: () => options.onChanged?.(volume.vmid) };
   switch (request.op) {
     case "receive": {
       const { marks, volume: sent } = request;
@@ -108,7 +112,7 @@ export async function answer(
       if (request.stamp.final) await options.report?.();
       return {};
     case "discard":
-      return storage.discard(volume, job, request.versions);
+      return await storage.discard(volume, job, request.versions);
     case "roll-back":
       await exclusively(volume, receives, () => storage.rollBack(volume, job, request.to));
       return {};
@@ -197,6 +201,13 @@ async function exclusively<T>(
   } finally {
     receives.delete(key);
   }
+}
+
+/** Ends the changes of one guest's volumes, or of all, and waits until their commands have ended. */
+export async function abortReceives(receives: ReadonlyMap<string, Receive>, vmid?: number): Promise<void> {
+  const chosen = [...receives.values()].filter((receive) => receive.vmid === (vmid ?? receive.vmid));
+  for (const receive of chosen) receive.abort.abort();
+  await Promise.all(chosen.map((receive) => receive.done));
 }
 
 /** A certificate stays valid long after its node has left the cluster. */

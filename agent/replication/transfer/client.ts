@@ -16,6 +16,7 @@ import { DEFAULT_PORT, IDLE_MS, type Operation, parseResult, type Request, type 
 import type { Limit } from "./rate-limit.ts";
 import { sendBare, sendStream } from "./send.ts";
 import { VERSION_1 } from "./version-1.ts";
+import { VERSION_2 } from "./version-2.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
 const NEXT_ADDRESS_AFTER_MS = 1_000;
@@ -37,6 +38,11 @@ export interface TransferPeer {
   readonly sharedLimit?: (address: string) => Limit | undefined;
 }
 
+/** An agent of another cluster. Either side may have dialled, and the protocol's version is agreed. */
+export interface RemotePeer extends Pick<TransferPeer, "node" | "compression"> {
+  readonly open: (signal: AbortSignal | undefined) => Promise<Connection>;
+}
+
 interface Line {
   readonly connection: Connection;
   readonly dialect: Dialect;
@@ -47,7 +53,7 @@ interface Line {
  * `NetworkUnreachable`, `ConnectionLost` (transient), `NotAMember`, `NoCommonProtocol`, `ProtocolError`.
  */
 export class TransferClient implements ReplicationTarget {
-  readonly #peer: TransferPeer;
+  readonly #peer: TransferPeer | (RemotePeer & Partial<TransferPeer>);
   readonly #clock: Clock;
   /** The peer does not know the hello. If it is updated meanwhile, it still understands the old version. */
   #isOld = false;
@@ -59,7 +65,7 @@ export class TransferClient implements ReplicationTarget {
   /** Waits for the next call of a session. */
   #idle: (Line & { readonly sinceMs: number }) | undefined;
 
-  constructor(peer: TransferPeer, clock: Clock = systemClock) {
+  constructor(peer: TransferPeer | RemotePeer, clock: Clock = systemClock) {
     this.#peer = peer;
     this.#clock = clock;
   }
@@ -93,6 +99,7 @@ export class TransferClient implements ReplicationTarget {
       volume,
       stream: {
         to: step.to.id,
+        ...("open" in this.#peer ? { name: step.to.name } : {}),
         ...(step.from === undefined ? {} : { from: step.from.id }),
         ...(step.resumeToken === undefined ? {} : { resumes: true }),
         ...(step.removesEmpty ? { removesEmpty: true } : {}),
@@ -181,9 +188,9 @@ export class TransferClient implements ReplicationTarget {
       signal?.throwIfAborted();
       const idle = this.#takeIdle();
       connection = idle?.connection ?? (await this.#connect(signal));
-      let dialect = idle?.dialect ?? VERSION_1;
-      let mayStay = idle !== undefined;
-      if (idle === undefined && !this.#isOld) {
+      let dialect = idle?.dialect ?? ("open" in this.#peer ? VERSION_2 : VERSION_1);
+      let mayStay = idle !== undefined || "open" in this.#peer;
+      if (!mayStay && !this.#isOld) {
         await connection.send(hello);
         const answer = await this.#answer(connection);
         dialect = commonDialect(this.#peer.node, answer);
@@ -221,6 +228,7 @@ export class TransferClient implements ReplicationTarget {
 
   async #connect(signal: AbortSignal | undefined): Promise<Connection> {
     signal?.throwIfAborted();
+    if ("open" in this.#peer) return this.#peer.open(signal);
     const { node, addresses, port = DEFAULT_PORT, identity } = this.#peer;
     const address = addresses.join(" or ");
     const unreachable = (why: string) =>

@@ -34,7 +34,13 @@ const volume = record({
 const versionRef = record({ id: versionId, name: text });
 const mark = record({ node, id: optional(versionId), also: optional(only(true)) });
 
-const stamp = record({ run: number, sequence: number, final: optional(only(true)), dataTime: text });
+const stamp = record({
+  run: number,
+  sequence: number,
+  final: optional(only(true)),
+  dataTime: text,
+  epoch: optional(number),
+});
 
 const operation = record({ op: text });
 const failure = record({ reason: text, message: text, class: optional(text) });
@@ -49,6 +55,8 @@ const REQUESTS = {
     stream: record({
       to: versionId,
       from: optional(versionId),
+      /** Of its last version. Told only to a peer, which stores it under its own vmid. */
+      name: optional(text),
       resumes: optional(only(true)),
       removesEmpty: optional(only(true)),
     }),

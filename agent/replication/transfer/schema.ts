@@ -32,6 +32,10 @@ export const count = schemaOf<number>({ type: "integer", minimum: 0, maximum: Nu
 export const boolean = schemaOf<boolean>({ type: "boolean" });
 export const text = schemaOf<string>({ type: "string", maxLength: LONGEST_TEXT });
 
+export function longText(maxLength: number): Schema<string> {
+  return schemaOf({ type: "string", maxLength });
+}
+
 /** Exactly this value. For flags that are either present or absent. */
 export function only<T extends boolean>(expected: T): Schema<T> {
   return schemaOf({ const: expected });

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
-import { answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
+import { abortReceives, answer, type Receive, requireMember, type ServedVolumes, type Streams } from "./answer.ts";
 import { asksForChannel, type ChannelHandler, serveChannel } from "./channels.ts";
 import { Connection } from "./connection.ts";
 import { type Frame, MAX_REQUEST_BYTES } from "./frames.ts";
@@ -10,7 +10,7 @@ import { answerToHello, dialectOf } from "./handshake.ts";
 import { peerNode, TLS_SETTINGS, type TlsIdentity } from "./identity.ts";
 import { Listeners } from "./listeners.ts";
 import { PlainStreams } from "./plain-streams.ts";
-import { IDLE_MS, parseRequest, refusal } from "./protocol.ts";
+import { IDLE_MS, parseRequest, type Request, type Result, refusal } from "./protocol.ts";
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 const REQUEST_WITHIN_MS = 10_000;
@@ -77,18 +77,14 @@ export async function startTransferServer(options: TransferServerOptions): Promi
   });
   const listeners = new Listeners(options.listen.port, (socket) => server.emit("connection", socket));
   await listeners.listenOn([options.listen.address]);
-  const abort = async (chosen: Receive[]) => {
-    for (const receive of chosen) receive.abort.abort();
-    await Promise.all(chosen.map((receive) => receive.done));
-  };
   return {
     port: listeners.port,
     listenOn: (addresses) => listeners.listenOn(addresses),
     setIdentity: (identity) => server.setSecureContext({ ...identity, ...TLS_SETTINGS }),
-    abortReceives: (vmid) => abort([...receives.values()].filter((receive) => receive.vmid === vmid)),
+    abortReceives: (vmid) => abortReceives(receives, vmid),
     close: async () => {
       await listeners.listenOn([]);
-      await abort([...receives.values()]);
+      await abortReceives(receives);
       unproven.close();
       for (const socket of open) socket.destroy();
     },
@@ -96,7 +92,10 @@ export async function startTransferServer(options: TransferServerOptions): Promi
 }
 
 /** Closes further connections of an address that has `UNPROVEN_LIMIT` connections without a certificate. */
-function limitUnproven(server: Server, log: Logger): { isProven: (socket: TLSSocket) => void; close: () => void } {
+export function limitUnproven(
+  server: Server,
+  log: Logger,
+): { isProven: (socket: TLSSocket) => void; close: () => void } {
   const unproven = new Map<string, Map<number, Socket>>();
   const forget = (address: string, port: number) => {
     const sockets = unproven.get(address);
@@ -141,7 +140,7 @@ async function serve(
   socket: TLSSocket,
   proven: Map<string, number>,
   options: TransferServerOptions,
-  streams: Streams,
+  streams: Required<Streams>,
 ): Promise<void> {
   const connection = new Connection(socket, MAX_REQUEST_BYTES);
   try {
@@ -156,14 +155,10 @@ async function serve(
     }
     if (asksForChannel(message))
       return await serveChannel(message, { peer, connection, plain: streams.plain }, options.channels?.());
-    do {
-      const dialect = dialectOf(message);
-      const request = parseRequest(dialect.readRequest(message));
+    await serveRequests(connection, message, async (request) => {
       await requireMember(options, peer);
-      const result = await answer(request, peer, connection, options, streams);
-      await connection.send({ ok: true, result: dialect.writeResult(request, result) });
-      message = await connection.reader.next(IDLE_MS).then(messageIn, () => undefined);
-    } while (message !== undefined);
+      return answer(request, peer, connection, options, streams);
+    });
   } catch (error) {
     const { reason, message } = classify(error);
     options.log.warn({ peer: socket.remoteAddress, reason, message }, "a transfer request failed");
@@ -172,6 +167,21 @@ async function serve(
   await connection.finish(FINISH_WITHIN_MS);
 }
 
-function messageIn(frame: Frame): unknown {
+/** Answers the first request and all that follow. @throws what ends the connection; the caller tells the other side */
+export async function serveRequests(
+  connection: Connection,
+  first: unknown,
+  handle: (request: Request) => Promise<Result>,
+): Promise<void> {
+  let message = first;
+  do {
+    const dialect = dialectOf(message);
+    const request = parseRequest(dialect.readRequest(message));
+    await connection.send({ ok: true, result: dialect.writeResult(request, await handle(request)) });
+    message = await connection.reader.next(IDLE_MS).then(messageIn, () => undefined);
+  } while (message !== undefined);
+}
+
+export function messageIn(frame: Frame): unknown {
   return frame.type === "message" ? frame.value : undefined;
 }

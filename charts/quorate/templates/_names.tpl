@@ -45,6 +45,9 @@ app.kubernetes.io/component: {{ . }}
 WARNING: DaemonSet {{ $other.metadata.namespace }}/{{ $other.metadata.name }} has port {{ int $port }} of the hosts too. No agent starts beside its pods.
 Choose another port: --set agent.metricsPort=PORT
 {{ end }}
+{{- if eq (int $port) 8474 }}
+WARNING: DaemonSet {{ $other.metadata.namespace }}/{{ $other.metadata.name }} has port 8474 of the hosts. Beside its pods, no ClusterPeer can connect to an agent.
+{{ end }}
 {{- end }}
 {{- end }}
 {{- end }}

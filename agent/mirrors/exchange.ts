@@ -1,0 +1,181 @@
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import {
+  acceptsGuest,
+  agentManager,
+  GUEST_MIRRORS,
+  type GuestMirror,
+  type PeerStatement,
+  type Statement,
+  statementOf,
+} from "../../crds/index.ts";
+import { ConflictError, create, execute, patch, rfc3339 } from "../../kube/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { boolean, list, longText, number, type Of, optional, record, text, textThat } from "../replication/index.ts";
+import { checkedLabel, checkedUid } from "../storage/index.ts";
+import type { Link } from "./link/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { replacing } from "./status.ts";
+import { withVmid } from "./volumes.ts";
+
+/** Half of the longest message. The rest is told at the next question. */
+const PAGE_BYTES = 2 * 1024 * 1024;
+const LONGEST_DEFINITION = 262_144;
+/** So many GuestMirrors a peer can have made here. */
+const MOST_GUESTS = 1024;
+
+const retention = record({ last: number, grid: optional(text) });
+/** The API server checks the values. */
+const statement = record({
+  ...{ role: optional(text), phase: optional(text), epoch: number, running: optional(boolean) },
+  ...{ request: optional(text), snapshotName: optional(text), mirrorName: optional(text) },
+  ...{ nodeName: optional(text), refusal: optional(text), dataTime: optional(text) },
+  settings: optional(
+    record({
+      ...{ schedule: text, timeZone: text, intervalSeconds: optional(number), bandwidth: optional(text) },
+      ...{ suspend: boolean, runNow: optional(text), afterRestart: text, setAside: optional(boolean) },
+      retention: record({ source: retention, target: retention }),
+    }),
+  ),
+  definition: optional(longText(LONGEST_DEFINITION)),
+});
+const told = record({
+  name: textThat((value) => checkedLabel("guest name", value) === value),
+  id: textThat((value) => checkedUid(value) === value),
+  /** Of the statement. Absent: the site has nothing to say yet. */
+  digest: optional(text),
+  /** Absent if the asker knows it, or if the answer is full. */
+  statement: optional(statement),
+});
+const question = record({ known: list(text) });
+const answer = record({ guests: list(told) });
+
+type Told = Of<typeof told>;
+
+/** Carries statements between this site and one peer (docs/internals/mirror-protocol.md). */
+export class Exchange {
+  readonly #parts: MirrorParts;
+  readonly #peer: string;
+  /** The last answer, by guest. */
+  #heard = new Map<string, Told>();
+  /** What could not be recorded of it. */
+  refusal: QuorateError | undefined;
+
+  constructor(parts: MirrorParts, peer: string) {
+    this.#parts = parts;
+    this.#peer = peer;
+  }
+
+  /** From a read with quorum that began after the question. So an answer is never older than its question. */
+  async answer(body: unknown): Promise<Of<typeof answer>> {
+    const { client, namespace, caches } = this.#parts;
+    const known = new Set(question(body, "question").known);
+    const { items } = await client.list(GUEST_MIRRORS, { namespace });
+    let bytes = 0;
+    const guests = this.#ofPeer(items).map((mirror): Told => {
+      const { metadata, spec } = mirror;
+      const about = { name: metadata.name, id: spec.id };
+      const statement = statementOf(mirror, caches.guest(metadata.name));
+      if (statement === undefined) return about;
+      const json = JSON.stringify([metadata.name, spec.id, statement]);
+      const digest = createHash("sha256").update(json).digest("base64url");
+      if (known.has(digest) || bytes > PAGE_BYTES) return { ...about, digest };
+      bytes += Buffer.byteLength(json);
+      return { ...about, digest, statement };
+    });
+    return { guests };
+  }
+
+  /**
+   * Asks the peer, and records its answer. Each write holds only for the revision that was read before the question. So what is on record never
+   * goes back in time, however many agents ask.
+   * @returns whether it must be asked again
+   */
+  async hear(link: Link): Promise<boolean> {
+    const before = this.#ofPeer(this.#parts.mirrors());
+    const isOfUse = ({ name }: Told) => before.some(({ metadata }) => metadata.name === name) || this.#accepts(name);
+    const known = [...this.#heard.values()].flatMap((one) =>
+      one.statement || !isOfUse(one) ? (one.digest ?? []) : [],
+    );
+    const { guests } = answer(await link.ask("statements", { known }), "answer");
+    const earlier = this.#heard;
+    const complete = ({ statement, ...one }: Told): Told => {
+      const same = earlier.get(one.name);
+      const said = statement ?? (same?.digest === one.digest ? same?.statement : undefined);
+      return said !== undefined && isOfUse(one) ? { ...one, statement: said } : one;
+    };
+    this.#heard = new Map(guests.slice(0, MOST_GUESTS).map((one) => [one.name, complete(one)]));
+    let again = [...this.#heard.values()].some((one) => one.digest && !one.statement && isOfUse(one));
+    let refusal: QuorateError | undefined;
+    const failed = (name: string) => (error: unknown) => {
+      if (error instanceof ConflictError) again = true;
+      else refusal ??= new QuorateError(classify(error), `guest "${name}": ${classify(error).message}`);
+    };
+    for (const mirror of before) await this.#record(mirror).catch(failed(mirror.metadata.name));
+    let room = MOST_GUESTS - before.length;
+    for (const one of this.#heard.values()) {
+      if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
+      if (room-- > 0) await this.#create(one).catch(failed(one.name));
+    }
+    this.refusal = refusal;
+    return again;
+  }
+
+  async #record(mirror: GuestMirror): Promise<void> {
+    const { client, clock, node } = this.#parts;
+    const { metadata, spec, status = {} } = mirror;
+    const heard = this.#heard.get(metadata.name);
+    const isOther = heard !== undefined && heard.id !== spec.id;
+    const said =
+      heard === undefined || isOther ? withoutRecord(status.peer) : (heard.statement as Statement | undefined);
+    if (said === undefined) return;
+    const { snapshotName } = said;
+    const now = {
+      ...said,
+      ...(snapshotName && status.vmid && { snapshotName: withVmid(status.vmid, snapshotName) }),
+      ...(status.contactRequest !== undefined && { answers: status.contactRequest }),
+    };
+    const { heardTime: _, ...was } = status.peer ?? {};
+    if (!isDeepStrictEqual(now, was)) {
+      const peer = replacing(status.peer, { ...now, heardTime: rfc3339(clock.wallMs()) });
+      const change = { metadata: { uid: metadata.uid, resourceVersion: metadata.resourceVersion }, status: { peer } };
+      await execute(client, patch(GUEST_MIRRORS, metadata, change, agentManager(node), "status"));
+    }
+    if (isOther) throw nameTaken();
+  }
+
+  async #create({ name, id }: Told): Promise<void> {
+    const { client, caches, mirrors, namespace, node } = this.#parts;
+    // The id is the uid on the volumes, by which they are told from those of other guests.
+    const isTaken =
+      mirrors().some(({ metadata, spec }) => (metadata.name === name) !== (spec.id === id)) ||
+      mirrors().some(({ metadata, spec }) => metadata.name === name && spec.peerName !== this.#peer) ||
+      caches.guests().some(({ metadata }) => metadata.uid === id && metadata.name !== name);
+    if (isTaken) throw nameTaken();
+    const object = { metadata: { name, namespace }, spec: { peerName: this.#peer, id } };
+    await execute(client, create(GUEST_MIRRORS, object, agentManager(node)));
+  }
+
+  #accepts(guest: string): boolean {
+    const peer = this.#parts.peer(this.#peer);
+    return peer !== undefined && acceptsGuest(peer, guest);
+  }
+
+  #ofPeer(mirrors: readonly GuestMirror[]): GuestMirror[] {
+    return mirrors.filter(({ spec }) => spec.peerName === this.#peer);
+  }
+}
+
+/** The peer has no record of the guest. Its definition stays, so that the copy can still be promoted. */
+function withoutRecord({ definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
+  return {
+    epoch: 0,
+    ...(definition && { definition }),
+    ...(settings && { settings }),
+    ...(mirrorName && { mirrorName }),
+  };
+}
+
+function nameTaken(): QuorateError {
+  return new QuorateError("NameTaken", "another guest here has its name or its id; rename or delete one of them");
+}

@@ -1,0 +1,250 @@
+import { isDeepStrictEqual } from "node:util";
+import {
+  agentManager,
+  GUEST_MIRRORS,
+  type GuestMirror,
+  type MirrorVolumes,
+  receives,
+  uidsOf,
+  volumeUidOf,
+} from "../../crds/index.ts";
+import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { epochOn, forward } from "../replication/index.ts";
+import { type GuestVolume, ownerId, volumeName } from "../storage/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { activate, type Held, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
+import { usedBy } from "./room.ts";
+import { failureOf } from "./status.ts";
+import { Tasks } from "./tasks.ts";
+import { isReleased, mirroredVolumes, usableSet } from "./volumes.ts";
+
+/** Somebody may have changed a volume by hand. */
+const LOOK_EVERY_MS = 600_000;
+const CLAIM_AGAIN_MS = 100;
+const AT_ONCE = 4;
+
+/** Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them in `status.nodes`. */
+export class Holder {
+  readonly #parts: MirrorParts;
+  readonly #looks: Tasks;
+  /** The key is the guest and the target. */
+  readonly #forwards: Tasks;
+  /** By vmid: how often its volumes have changed. */
+  readonly #changes = new Map<number, number>();
+  /** By the key of `#forwards`. */
+  readonly #failures = new Map<string, ReturnType<typeof failureOf>>();
+
+  constructor(parts: MirrorParts, onEnd: () => void) {
+    this.#parts = parts;
+    this.#looks = new Tasks(parts.clock, onEnd);
+    this.#forwards = new Tasks(parts.clock, onEnd);
+  }
+
+  changed(vmid: number): void {
+    this.#changes.set(vmid, (this.#changes.get(vmid) ?? 0) + 1);
+  }
+
+  /** Begins what is due. */
+  look(): void {
+    const { node, clock, peer } = this.#parts;
+    const mirrors = this.#parts
+      .mirrors()
+      .filter((mirror) => mirror.status?.nodeNames?.includes(node) || this.#entryOf(mirror));
+    const forwarded = new Set<string>();
+    for (const mirror of mirrors) {
+      const { metadata, spec, status = {} } = mirror;
+      const { role, phase, epoch, vmid, nodeNames, guestUid } = status;
+      if (vmid === undefined) continue;
+      const entry = this.#entryOf(mirror);
+      const targets = this.#targetsOf(mirror).map((target) => ({ target, key: `${metadata.name} ${target}` }));
+      const wish = JSON.stringify([
+        ...[metadata.uid, role, phase, epoch, vmid, nodeNames, guestUid, entry, this.#changes.get(vmid)],
+        ...[status.volumes, peer(spec.peerName)?.metadata.generation],
+        ...[targets.map(({ key }) => this.#failures.get(key)), Math.floor(clock.elapsedMs() / LOOK_EVERY_MS)],
+      ]);
+      if (this.#looks.running < AT_ONCE && this.#looks.isDue(metadata.name, wish))
+        this.#looks.begin(metadata.name, wish, (signal) => this.#reconcile(mirror, signal));
+      for (const { target, key } of targets) {
+        forwarded.add(key);
+        const had = status.nodes?.find(({ name }) => name === target)?.snapshotName !== undefined;
+        const what = JSON.stringify([metadata.uid, entry?.snapshotName, entry?.dataTime, had]);
+        if (entry?.role === "Standby" && this.#forwards.running < AT_ONCE && this.#forwards.isDue(key, what))
+          this.#forwards.begin(key, what, (signal) => this.#forward(mirror, target, signal));
+      }
+    }
+    void this.#looks.drop((name) => !mirrors.some(({ metadata }) => metadata.name === name));
+    void this.#forwards.drop((key) => !forwarded.has(key));
+    for (const key of this.#failures.keys()) if (!forwarded.has(key)) this.#failures.delete(key);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#looks, this.#forwards].map((tasks) => tasks.drop(() => true)));
+  }
+
+  #entryOf({ status }: GuestMirror): MirrorVolumes | undefined {
+    return status?.nodes?.find(({ name }) => name === this.#parts.node);
+  }
+
+  #targetsOf(mirror: GuestMirror): string[] {
+    const [first, ...others] = mirror.status?.nodeNames ?? [];
+    return first === this.#parts.node && receives(mirror) ? others : [];
+  }
+
+  /** A site that does not accept the guest back must still let go of its disks. */
+  #volumesOf(mirror: GuestMirror): GuestVolume[] {
+    const [volumes, guest] = [mirroredVolumes(mirror), this.#parts.guestOf(mirror)];
+    return volumes.length > 0 || guest === undefined ? volumes : this.#parts.storages.replicatedVolumes(guest);
+  }
+
+  async #reconcile(mirror: GuestMirror, signal: AbortSignal): Promise<void> {
+    const { node, log, peer } = this.#parts;
+    const { role, nodeNames = [] } = mirror.status ?? {};
+    const isNamed = nodeNames.includes(node);
+    if (!isNamed && role === "Primary") return this.#write(mirror, undefined);
+    let entry: MirrorVolumes = { ...this.#entryOf(mirror), name: node };
+    try {
+      const volumes = this.#volumesOf(mirror);
+      // Of a guest that is refused, the last report stays.
+      if (volumes.length === 0) return;
+      let held = await this.#ours(mirror, volumes);
+      entry = entryOf(node, held);
+      if (await this.#change(mirror, volumes, held, signal)) held = await this.#ours(mirror, volumes);
+      const isCounted = role === "Standby" && peer(mirror.spec.peerName)?.spec.accept?.room !== undefined;
+      const [forwarding] = this.#targetsOf(mirror).flatMap(
+        (to) => this.#failures.get(`${mirror.metadata.name} ${to}`) ?? [],
+      );
+      entry = {
+        ...entryOf(node, held),
+        ...(isCounted && { bytes: await usedBy(volumes, this.#parts) }),
+        ...forwarding,
+      };
+      await this.#write(mirror, isNamed || held.length > 0 ? entry : undefined);
+    } catch (error) {
+      signal.throwIfAborted();
+      const failure = failureOf(error);
+      log.warn({ guest: mirror.metadata.name, reason: failure.reason }, failure.message);
+      await this.#write(mirror, { ...entry, ...failure });
+      throw error;
+    }
+  }
+
+  /** @throws QuorateError OtherGuest */
+  async #ours(mirror: GuestMirror, volumes: readonly GuestVolume[]): Promise<Held[]> {
+    const guest = this.#parts.guestOf(mirror);
+    const uids = [mirror.spec.id, volumeUidOf(mirror), ...(guest === undefined ? [] : uidsOf(guest))];
+    const held = await heldOf(volumes, this.#parts);
+    const other = held.find(({ state }) => !uids.includes(state.guest));
+    if (other === undefined) return held;
+    const message = `${volumeName(other.volume)} on node "${this.#parts.node}" is of another guest (uid ${other.state.guest}); rename or remove it`;
+    throw new QuorateError("OtherGuest", message);
+  }
+
+  /** @returns whether the volumes were changed */
+  async #change(
+    mirror: GuestMirror,
+    volumes: readonly GuestVolume[],
+    held: Held[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const parts = this.#parts;
+    const { role, phase, epoch = 0, nodeNames = [] } = mirror.status ?? {};
+    const states = held.map(({ state }) => state);
+    // The record is from a backup. The controllers correct it by this node's report.
+    if (nodeNames[0] !== parts.node || epochOn(states) > epoch) return false;
+    const isBehind = states.some((state) => epochOn([state]) < epoch);
+    if (role === "Primary" && phase === "Promoting") {
+      if (held.length > 0 && held.every(isOwn) && !isBehind) return false;
+      await this.#forwards.drop((key) => key.startsWith(`${mirror.metadata.name} `));
+      await this.#atRest(mirror, signal, () => activate(volumes, epoch, parts));
+    } else if (isReleased(mirror) && held.some(isOwn)) {
+      await this.#atRest(mirror, signal, async () => release((await heldOf(volumes, parts)).filter(isOwn), parts));
+      await recordEpoch(await heldOf(volumes, parts), epoch, parts);
+    } else if (isReleased(mirror) && isBehind) await recordEpoch(held, epoch, parts);
+    else return false;
+    await parts.report();
+    return true;
+  }
+
+  /** Does the work while nothing else uses the volumes, if a read with quorum still asks for it. */
+  async #atRest(mirror: GuestMirror, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    const { replication, client, clock, node, isAtRest } = this.#parts;
+    const { metadata, status: { role, epoch, vmid = 0 } = {} } = mirror;
+    let end = replication.claimAlone(metadata.name);
+    for (; end === undefined; end = replication.claimAlone(metadata.name)) await clock.sleep(CLAIM_AGAIN_MS, signal);
+    try {
+      await replication.abortReceives(vmid);
+      const now = await client.get(GUEST_MIRRORS, metadata);
+      const { status = {} } = now ?? {};
+      const isSame = now?.metadata.uid === metadata.uid && status.role === role && status.epoch === epoch;
+      if (!isSame || status.nodeNames?.[0] !== node || status.vmid !== vmid)
+        throw new QuorateError("Aborted", `GuestMirror "${metadata.name}" was changed meanwhile`);
+      const guest = this.#parts.guestOf(mirror);
+      if (guest !== undefined && !(await isAtRest(guest)))
+        throw new QuorateError("NotStopped", `guest "${metadata.name}" has a process on node "${node}"; stop it`);
+      await work();
+    } finally {
+      end();
+    }
+  }
+
+  async #forward(mirror: GuestMirror, target: string, signal: AbortSignal): Promise<void> {
+    const { node, host, clock, log, storages, replication } = this.#parts;
+    const { metadata, status: { vmid = 0 } = {} } = mirror;
+    const key = `${metadata.name} ${target}`;
+    try {
+      const volumes = (await this.#ours(mirror, this.#volumesOf(mirror))).map(({ volume }) => volume);
+      const parts = { host, clock, storage: (name: string) => storages.of(name) };
+      const request = { job: ownerId(vmid, "mirror"), source: node, target, volumes };
+      const bytes = await forward(
+        request,
+        { ...parts, target: await replication.target(target, metadata.name) },
+        signal,
+      );
+      if (bytes > 0) log.info({ guest: metadata.name, target, bytes }, "a standby copy was forwarded");
+      this.#failures.delete(key);
+    } catch (error) {
+      signal.throwIfAborted();
+      const { reason, message } = failureOf(error);
+      log.warn({ guest: metadata.name, target, reason }, message);
+      this.#failures.set(key, { reason: "NotForwarded", message: `to node "${target}": ${message}`.slice(0, 1000) });
+      throw error;
+    }
+  }
+
+  async #write(mirror: GuestMirror, entry: MirrorVolumes | undefined): Promise<void> {
+    const { client, node } = this.#parts;
+    if (isDeepStrictEqual(entry, this.#entryOf(this.#parts.mirror(mirror.metadata.name) ?? mirror))) return;
+    const status = entry === undefined ? {} : { nodes: [entry] };
+    await executeApply(
+      client,
+      applyStatus(GUEST_MIRRORS, { metadata: identityOf(mirror), status }, agentManager(node)),
+    );
+  }
+}
+
+function entryOf(name: string, held: readonly Held[]): MirrorVolumes {
+  const states = held.map(({ state }) => state);
+  const set = usableSet(states);
+  const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
+  if (used[0] === undefined) return { name };
+  const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";
+  const { versions, tookOverAt } = used[0].state;
+  // Of disks: the snapshot from which the guest went on here.
+  const snapshotName = role === "Primary" ? versions.find(({ order }) => order === tookOverAt)?.name : set?.name;
+  const times = used.flatMap(({ state }) => state.versions.filter((version) => version.name === snapshotName));
+  const dataMs = Math.min(
+    ...times.map(({ stamp, createdAt }) => (stamp ? Date.parse(stamp.dataTime) : createdAt * 1000)),
+  );
+  const runs = states.flatMap((state) => [state, ...state.versions.slice(-1)]).map(({ stamp }) => stamp?.run ?? 0);
+  return {
+    name,
+    ...(role && { role }),
+    epoch: epochOn(states),
+    ...(snapshotName !== undefined && { snapshotName, dataTime: rfc3339(dataMs) }),
+    run: Math.max(...runs),
+    volumeNames: held
+      .filter((one) => isOwn(one) || set?.volumes.includes(one.state))
+      .map(({ volume }) => volume.volume),
+  };
+}

@@ -1,0 +1,2 @@
+/** Mirrors of guests at a second site: this agent's side of docs/internals/mirror-protocol.md. */
+export { NodeMirrors } from "./node-mirrors.ts";

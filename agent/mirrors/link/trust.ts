@@ -1,0 +1,66 @@
+/** Whose agent a certificate is. Pure. */
+import { X509Certificate } from "node:crypto";
+
+/** A ClusterPeer, as far as connections go. */
+export interface Peer {
+  readonly name: string;
+  /** PEM. */
+  readonly trustRoots: readonly string[];
+  /** Each is `host`, `host:port` or `[address]:port`. */
+  readonly addresses: readonly string[];
+}
+
+export interface Root {
+  readonly peer: string;
+  readonly certificate: X509Certificate;
+}
+
+export interface Trust {
+  readonly roots: readonly Root[];
+  /** By peer: why one of its roots is not used. */
+  readonly problems: ReadonlyMap<string, string>;
+}
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const NODE = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
+
+/**
+ * A root that two peers name counts for neither: each could act as the other.
+ * @param own this cluster's authority, which is no peer's
+ */
+export function trustOf(peers: readonly Peer[], own: string): Trust {
+  const problems = new Map<string, string>();
+  const all = peers.flatMap(({ name: peer, trustRoots }) =>
+    trustRoots.flatMap((text, index) => {
+      const found = authoritiesIn(text);
+      if (found.length === 0) problems.set(peer, `spec.trustRoots[${index}] is no certificate of an authority`);
+      return found.map((certificate) => ({ peer, certificate }));
+    }),
+  );
+  const ours = authoritiesIn(own);
+  const roots = all.filter(({ peer, certificate: { publicKey } }) => {
+    const twin = all.find((other) => other.peer !== peer && other.certificate.publicKey.equals(publicKey));
+    const isOurs = ours.some((other) => other.publicKey.equals(publicKey));
+    if (isOurs) problems.set(peer, "spec.trustRoots has this cluster's own authority; it needs that of the peer");
+    else if (twin) problems.set(peer, `ClusterPeer "${twin.peer}" has the same trust root; delete one of them`);
+    return !isOurs && twin === undefined;
+  });
+  return { roots, problems };
+}
+
+function authoritiesIn(text: string): X509Certificate[] {
+  try {
+    return (text.match(PEM) ?? []).map((pem) => new X509Certificate(pem)).filter(({ ca }) => ca);
+  } catch {
+    return [];
+  }
+}
+
+/** The peer and the node of a certificate that TLS has verified. An authority also signs for others than agents. */
+export function agentOf(leaf: X509Certificate, roots: readonly Root[]): { peer: string; node: string } | undefined {
+  const { CN: node, O: organization } = leaf.toLegacyObject().subject ?? {};
+  if (typeof node !== "string" || !NODE.test(node)) return undefined;
+  if (typeof organization !== "string" || !organization.startsWith("quorate:")) return undefined;
+  const root = roots.find(({ certificate }) => leaf.checkIssued(certificate) && leaf.verify(certificate.publicKey));
+  return root && { peer: root.peer, node };
+}

@@ -1,0 +1,221 @@
+import {
+  CLUSTER_PEERS,
+  type ClusterPeer,
+  GUEST_MIRRORS,
+  type Guest,
+  type GuestMirror,
+  isGuestOf,
+  MIRROR_ANNOTATION,
+  receives,
+  volumeUidOf,
+} from "../../crds/index.ts";
+import type { WatchCache } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { StartRefused } from "../guests/index.ts";
+import { loop } from "../loop.ts";
+import {
+  epochOn,
+  OUT_OF_TOUCH_MS,
+  type ReplicationTarget,
+  type TlsIdentity,
+  type Verdict,
+} from "../replication/index.ts";
+import { watchOf } from "../watch.ts";
+import { Contact } from "./contact.ts";
+import { Holder } from "./holder.ts";
+import { type Link, Links } from "./link/index.ts";
+import type { MirrorOptions, MirrorParts } from "./parts.ts";
+import { Receiver } from "./receiver.ts";
+import { heldOf } from "./roles.ts";
+import { Sender } from "./sender.ts";
+import { targetAt } from "./target.ts";
+import { isContainer, isReleased } from "./volumes.ts";
+
+const TICK_MS = 1_000;
+const IDENTITY_EVERY_MS = 30_000;
+
+/** This node's part in all mirrors: links with peers, statements, sending, receiving, and the roles of the volumes. */
+export class NodeMirrors {
+  readonly #parts: MirrorParts;
+  readonly #peers: WatchCache<ClusterPeer>;
+  readonly #mirrors: WatchCache<GuestMirror>;
+  readonly #links: Links;
+  readonly #receiver: Receiver;
+  readonly #sender: Sender;
+  readonly #holder: Holder;
+  readonly #contacts = new Map<string, Contact>();
+  #identity: { readonly value: TlsIdentity; readonly atMs: number } | undefined;
+  #mayAct = () => false;
+  #isWoken = false;
+
+  constructor(options: MirrorOptions) {
+    const { namespace, caches, clock, replication } = options;
+    const log = options.log.child({ part: "mirrors" });
+    const wake = () => this.#wake();
+    this.#peers = watchOf(options, CLUSTER_PEERS, { onChange: wake });
+    this.#mirrors = watchOf(options, GUEST_MIRRORS, { onChange: wake });
+    this.#parts = {
+      ...{ ...options, log },
+      mirrors: () => this.#mirrors.list(namespace),
+      mirror: (name) => this.#mirrors.get(`${namespace}/${name}`),
+      peer: (name) => this.#peers.get(`${namespace}/${name}`),
+      guestOf: (mirror) => [caches.guest(mirror.metadata.name)].find((guest) => guest && isGuestOf(mirror, guest)),
+      isInTouch: () =>
+        caches.continues() &&
+        [this.#peers, this.#mirrors].every((cache) => cache.synced && cache.lastSeenAgeMs() <= OUT_OF_TOUCH_MS),
+    };
+    const changed = (vmid: number) => this.#holder.changed(vmid);
+    this.#holder = new Holder(this.#parts, wake);
+    this.#receiver = new Receiver(this.#parts, changed);
+    this.#links = new Links({
+      ...{ clock, log, port: options.port },
+      answer: (link, op, body) => this.#answer(link, op, body),
+      receive: (secured) => this.#receiver.serve(secured).finally(wake),
+      onChange: (peer) => this.#askSoon(peer),
+    });
+    this.#sender = new Sender(this.#parts, {
+      target: (mirror) => this.#target(mirror),
+      news: (mirror) => this.#links.of(mirror.spec.peerName).length,
+      onEnd: wake,
+      onSent: changed,
+    });
+    replication.serve({
+      isBarred: (guest) => this.#isBarred(guest),
+      vmidOf: (uid) => this.#parts.mirrors().find((mirror) => volumeUidOf(mirror) === uid)?.status?.vmid,
+      mayForward: (vmid, from) => this.#mayForward(vmid, from),
+      hasFileSystems: (vmid) =>
+        this.#parts.mirrors().some((one) => one.status?.vmid === vmid && receives(one) && isContainer(one)),
+      onReceived: changed,
+      abortReceives: (vmid) => this.#receiver.abort(vmid),
+    });
+  }
+
+  /** @param isQuorate without quorum, the node only answers and hears */
+  async run(signal: AbortSignal, isQuorate: () => boolean): Promise<void> {
+    const { clock, log, caches } = this.#parts;
+    this.#mayAct = () => !signal.aborted && this.#parts.isInTouch() && isQuorate();
+    const unsubscribe = caches.subscribe(() => this.#wake());
+    const every = (what: string, work: () => Promise<void>) => loop(what, TICK_MS, work, { clock, log, signal });
+    await Promise.all([
+      every("peers", () => this.#keepLinks()),
+      every("mirrors", async () => {
+        for (const cache of [this.#peers, this.#mirrors]) cache.start().catch(() => undefined);
+        this.#look();
+      }),
+    ]);
+    unsubscribe();
+    await Promise.all([this.#sender.close(), this.#holder.close(), this.#links.close(), this.#receiver.abort()]);
+    await Promise.all([...this.#contacts.values()].map((contact) => contact.close()));
+    await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
+  }
+
+  /** The objects may be from a backup. @throws StartRefused if the guest's volumes here know of a later promotion than its GuestMirror */
+  async requireDisks(guest: Guest): Promise<void> {
+    const { client, storages, namespace, node } = this.#parts;
+    const { name, annotations } = guest.metadata;
+    if (annotations?.[MIRROR_ANNOTATION] === undefined) return;
+    const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
+    const epoch = epochOn((await heldOf(volumes, this.#parts)).map(({ state }) => state));
+    const { status } = (await client.get(GUEST_MIRRORS, { namespace, name })) ?? {};
+    if (epoch <= (status?.epoch ?? 0)) return;
+    const message = `Guest "${name}" is not started: its disks on ${node} are of epoch ${epoch}, and its GuestMirror is of an earlier one. It may run at the peer`;
+    throw new StartRefused("StaleEpoch", message);
+  }
+
+  /** Many changes come at once. */
+  #wake(): void {
+    if (this.#isWoken) return;
+    this.#isWoken = true;
+    setImmediate(() => {
+      this.#isWoken = false;
+      try {
+        this.#look();
+      } catch {
+        // The loop meets the same error, and logs it.
+      }
+    });
+  }
+
+  #look(): void {
+    const { namespace, isInTouch } = this.#parts;
+    const peers = this.#peers.list(namespace);
+    for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
+    if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).look(peer);
+    if (!this.#mayAct()) return;
+    this.#holder.look();
+    this.#sender.look();
+  }
+
+  /** A root is revoked at once, also while no new certificate is to be had. */
+  async #keepLinks(): Promise<void> {
+    const { namespace, clock, replication } = this.#parts;
+    const peers = this.#peers.list(namespace).map(({ metadata: { name }, spec: { trustRoots, addresses = [] } }) => {
+      return { name, trustRoots, addresses };
+    });
+    const networks = new Set([undefined, ...this.#peers.list(namespace).map(({ spec }) => spec.network)]);
+    const addresses = [...networks].flatMap((network) => replication.addresses(network));
+    if (this.#identity !== undefined) await this.#links.keep(this.#identity.value, peers, addresses);
+    const isOld = clock.elapsedMs() - (this.#identity?.atMs ?? -Infinity) >= IDENTITY_EVERY_MS;
+    if (peers.length === 0 || !isOld || addresses.length === 0) return;
+    const before = this.#identity;
+    const renewal = replication.identity().then((value) => {
+      this.#identity = { value, atMs: clock.elapsedMs() };
+    });
+    if (before === undefined) return renewal.then(() => this.#keepLinks());
+    this.#identity = { ...before, atMs: clock.elapsedMs() };
+    // The transfer server asks as well, and logs a failure.
+    renewal.catch(() => undefined);
+  }
+
+  #contactOf(peer: string): Contact {
+    const contact = this.#contacts.get(peer) ?? new Contact(this.#parts, this.#links, peer, () => this.#wake());
+    this.#contacts.set(peer, contact);
+    return contact;
+  }
+
+  #askSoon(peer: string): void {
+    this.#contacts.get(peer)?.askSoon();
+    this.#wake();
+  }
+
+  async #answer({ peer }: Link, op: string, body: unknown): Promise<unknown> {
+    if (op === "changed") return this.#askSoon(peer) ?? {};
+    if (op !== "statements")
+      throw new QuorateError("ProtocolError", `the peer does not know the question ${JSON.stringify(op)}`);
+    if (this.#parts.isInTouch()) return this.#contactOf(peer).exchange.answer(body);
+    throw new QuorateError("OutOfTouch", `node "${this.#parts.node}" of the peer does not reach its API server`);
+  }
+
+  #target(mirror: GuestMirror): ReplicationTarget {
+    const { peerName } = mirror.spec;
+    // Until the peer has named one, any of its nodes can say why it does not receive.
+    const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
+    if (node !== undefined) return targetAt(this.#links, mirror, node, this.#parts.clock);
+    const why = this.#links.failureOf(peerName)?.message ?? "see its status";
+    throw new QuorateError("NetworkUnreachable", `no connection with ClusterPeer "${peerName}": ${why}`);
+  }
+
+  #isBarred(name: string): boolean {
+    const [guest, mirror] = [this.#parts.caches.guest(name), this.#parts.mirror(name)];
+    if (!this.#mirrors.synced) return guest?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+    if (mirror === undefined || this.#parts.guestOf(mirror) === undefined) return false;
+    return isReleased(mirror) || mirror.status?.phase === "Promoting";
+  }
+
+  #mayForward(vmid: number, from: string): Verdict | undefined {
+    const { node, replication, isInTouch, guestOf } = this.#parts;
+    const mirror = this.#parts.mirrors().find((each) => each.status?.vmid === vmid && receives(each));
+    if (mirror === undefined) return undefined;
+    const { name } = mirror.metadata;
+    const [first, ...others] = mirror.status?.nodeNames ?? [];
+    if (!isInTouch()) return { allowed: false, reason: "OutOfTouch", message: `${node} does not reach the API server` };
+    if (first !== from || !others.includes(node))
+      return {
+        allowed: false,
+        reason: "NotOwner",
+        message: `GuestMirror "${name}" does not forward from ${from} to ${node}`,
+      };
+    if (guestOf(mirror) === undefined || !replication.mayRun(name)) return { allowed: true };
+    return { allowed: false, reason: "GuestRuns", message: `Guest "${name}" may run on ${node}` };
+  }
+}

@@ -1,0 +1,237 @@
+import { QuorateError } from "../../lib/errors.ts";
+import {
+  abortReceives,
+  answer,
+  epochOn,
+  messageIn,
+  number,
+  type Receive,
+  type Request,
+  type Result,
+  record,
+  type ServedVolumes,
+  SILENCE_MS,
+  serveRequests,
+  text,
+} from "../replication/index.ts";
+import {
+  asStamp,
+  inspectVolumes,
+  isNeeded,
+  makerOf,
+  ownerId,
+  type Stamp,
+  timeInName,
+  type VersionRef,
+  type VolumeState,
+  volumeName,
+} from "../storage/index.ts";
+import { type Grant, grantOf, type Sender } from "./grant.ts";
+import type { Secured } from "./link/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { Room } from "./room.ts";
+import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
+
+/** A sender's first message. The connection serves this guest alone. */
+const introduction = record({ name: text, id: text, epoch: number, vmid: number });
+/** In place of the names of this site's nodes. */
+const OTHER_NODE = "standby";
+
+type Change = Exclude<Request, { op: "describe" }>;
+
+/**
+ * Serves the transfer protocol to peers. Each request is checked against `Grant`, and put into the names of this site. Then it is carried out as that
+ * of a node would be.
+ */
+export class Receiver {
+  readonly #parts: MirrorParts;
+  readonly #onChange: (vmid: number) => void;
+  readonly #receives = new Map<string, Receive>();
+  readonly #room: Room;
+
+  /** @param onChange the volumes of the guest may have changed */
+  constructor(parts: MirrorParts, onChange: (vmid: number) => void) {
+    this.#parts = parts;
+    this.#onChange = onChange;
+    this.#room = new Room(parts);
+  }
+
+  async serve({ peer, connection }: Secured): Promise<void> {
+    const next = async () => messageIn(await connection.reader.next(SILENCE_MS));
+    const sender = { ...introduction(await next(), "introduction"), peer };
+    /** Saves a look at the storage between two requests, if nothing has changed. */
+    let known: VolumeState[] | undefined;
+    await serveRequests(connection, await next(), async (request) => {
+      const grant = this.#grant(sender);
+      const states = (request.op !== "describe" && known) || (await this.#inspect(sender, grant));
+      known = request.op === "describe" ? states : undefined;
+      const find = (asked: Change["volume"]) => located(asked, sender, grant, states);
+      if (request.op === "describe") return request.volumes.map((asked) => this.#shown(find(asked).state, sender.vmid));
+      const { volume, state } = find(request.volume);
+      const local = this.#translated(request, { sender, grant, volume, state, states });
+      const served = this.#served(sender, grant, volume);
+      const carryOut = () => answer(local, peer, connection, served, { receives: this.#receives });
+      return this.#keepingMarks(local, volume, state, carryOut);
+    });
+  }
+
+  /** Ends the changes of a guest's volumes, or of all. */
+  abort(vmid?: number): Promise<void> {
+    return abortReceives(this.#receives, vmid);
+  }
+
+  #grant(sender: Sender): Grant {
+    const { node, peer, mirrors, isInTouch, replication } = this.#parts;
+    if (!isInTouch()) throw new QuorateError("OutOfTouch", `node "${node}" of the peer does not reach its API server`);
+    const grant = grantOf(sender, node, peer(sender.peer), mirrors());
+    const guest = this.#parts.guestOf(grant.mirror);
+    if (guest !== undefined && replication.mayRun(guest.metadata.name))
+      throw new QuorateError("TargetNotReady", `guest "${sender.name}" may still run on node "${node}" of the peer`);
+    return grant;
+  }
+
+  /** The objects may be from a backup. The volumes say for themselves whose they are. */
+  async #inspect({ name, id, epoch }: Sender, { volumes }: Grant): Promise<VolumeState[]> {
+    const states = await inspectVolumes(volumes, (volume) => driverOf(this.#parts, volume));
+    for (const [i, { exists, guest, replicaOf, id: volume }] of states.entries()) {
+      const where = `${volumeName(volume)} on node "${this.#parts.node}" of the peer`;
+      if (exists && guest !== id && guest !== volumes[i]?.guest)
+        throw new QuorateError("OtherGuest", `${where} is not of guest "${name}"; rename or remove it there`);
+      if (exists && replicaOf === undefined)
+        throw new QuorateError("TargetNotReady", `${where} is the guest's own disk, and no copy yet`);
+    }
+    if (epochOn(states) <= epoch) return states;
+    throw new QuorateError(
+      "StaleEpoch",
+      `the peer's volumes of guest "${name}" are of epoch ${epochOn(states)}, not ${epoch}`,
+    );
+  }
+
+  /** In the names of the sender, whose guest has this vmid. */
+  #shown(whole: VolumeState, vmid: number): Result<"describe">[number] {
+    const { id, stamp: _own, cursors: _cursors, guest: _guest, ...state } = whole;
+    const { nodes, mayHave } = this.#parts.replication.surroundings(id.vmid);
+    const others = { counts: (node: string) => node !== this.#parts.node && nodes.includes(node), mayHave };
+    const versions = state.versions.map((version) => {
+      const { newestOn: _nodes, stamp, name, job, ...shown } = version;
+      const named = job === undefined ? { name } : { name: withVmid(vmid, name), job: withVmid(vmid, job) };
+      return {
+        ...shown,
+        ...named,
+        ...(stamp && { stamp }),
+        ...(isNeeded(version, whole, others) && { newestOn: [OTHER_NODE] }),
+      };
+    });
+    return { ...state, versions, ...(state.replicaOf && { replicaOf: withVmid(vmid, state.replicaOf) }) };
+  }
+
+  /** Only the mirror's own snapshots can be made, changed or removed. */
+  #translated(request: Change, context: Context): Change {
+    const { sender, grant, volume, state } = context;
+    const { vmid } = grant;
+    const job = ownerId(vmid, "mirror");
+    const target = { job, volume: { vmid, volume: volume.volume, storage: volume.storage, guest: volume.guest ?? "" } };
+    const refused = (what: string) => new QuorateError("NotOurs", `a peer may not ${what} of guest "${sender.name}"`);
+    const own = ({ id }: VersionRef): VersionRef => {
+      const version = state.versions.find((each) => each.id === id);
+      if (version?.job !== job) throw refused(`use the snapshot ${id}, which is not the mirror's,`);
+      return { id, name: version.name };
+    };
+    const stamped = (name: string, told: unknown) => this.#stamp(name, asStamp(told), context);
+    switch (request.op) {
+      case "receive": {
+        const { to, from, resumes, name: theirs = "" } = request.stream;
+        const name = withVmid(vmid, theirs);
+        if (makerOf(volume, name) !== job) throw refused(`send ${JSON.stringify(theirs.slice(0, 80))} as a snapshot`);
+        const stream = { to, name, ...(from !== undefined && { from }), ...(resumes && { resumes }) };
+        const { zstd, paced } = request;
+        const offers = { ...(zstd && { zstd }), ...(paced && { paced }) };
+        return { op: "receive", ...target, stream, stamp: stamped(name, request.stamp), ...offers };
+      }
+      case "confirm": {
+        const snapshot = own(request.snapshot);
+        return { op: "confirm", ...target, snapshot, stamp: stamped(snapshot.name, request.stamp) };
+      }
+      case "discard": {
+        const present = request.versions.filter(({ id }) => state.versions.some((version) => version.id === id));
+        if (present.some(({ id }) => id === state.versions.at(-1)?.id)) throw refused("remove the newest snapshot");
+        return { op: "discard", ...target, versions: present.map(own) };
+      }
+      // Nothing that a peer sends destroys what this site wrote.
+      case "roll-back":
+        return { op: "branch-off", ...target, to: own(request.to), unlessDuplicates: true };
+      case "branch-off":
+        return { ...request, ...target, to: own(request.to) };
+      case "set-aside":
+        return { op: "set-aside", ...target };
+      case "remove":
+        throw refused("remove the copy");
+    }
+  }
+
+  /**
+   * Each site counts the runs itself. After a split, the peer's numbers may be lower than those of the history that ended here. So all that it sends is
+   * one run after this site's last, ordered by the time in the name, which all volumes share.
+   */
+  #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
+    if (told?.epoch !== sender.epoch && !(told !== undefined && sender.epoch === 0))
+      throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
+    const run = (this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0) + 1;
+    const last = Math.max(...states.map(({ versions }) => versions.at(-1)?.stamp?.run ?? 0));
+    const sequence = Math.floor(timeInName(name) / 1000);
+    const stamp = asStamp({ run: Math.max(run, last), sequence, dataTime: told?.dataTime, epoch: sender.epoch });
+    if (stamp !== undefined && stamp.sequence > 0) return stamp;
+    throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
+  }
+
+  #served(sender: Sender, grant: Grant, volume: SizedVolume): ServedVolumes {
+    const { host, clock, log, replication } = this.#parts;
+    const allows = async () => {
+      if (this.#grant(sender).vmid === grant.vmid) return { allowed: true } as const;
+      throw new QuorateError("TargetNotReady", "its GuestMirror was replaced");
+    };
+    return {
+      ...{ host, clock, log, isMember: () => true, vmidOf: () => undefined, mayList: allows, mayReceive: allows },
+      hasFileSystems: () => isContainer(grant.mirror),
+      onChanged: () => this.#onChange(grant.vmid),
+      storage: () => this.#room.within(sender, grant, volume),
+      onKept: replication.onKept,
+    };
+  }
+
+  /** A node whose newest version goes into a branch still has the version from which the copy goes on. */
+  async #keepingMarks(request: Change, volume: SizedVolume, state: VolumeState, work: () => Promise<Result>) {
+    if (request.op !== "branch-off") return work();
+    const { id } = request.to;
+    const later = state.versions.slice(state.versions.findIndex((version) => version.id === id) + 1);
+    const nodes = new Set(later.flatMap(({ newestOn = [] }) => newestOn));
+    const marks = [...nodes].map((node) => ({ node, id, also: true as const }));
+    if (marks.length > 0) await driverOf(this.#parts, volume).replication.mark(volume, marks);
+    return work();
+  }
+}
+
+interface Context {
+  readonly sender: Sender;
+  readonly grant: Grant;
+  readonly volume: SizedVolume;
+  readonly state: VolumeState;
+  /** Of all volumes of the guest. */
+  readonly states: readonly VolumeState[];
+}
+
+/** A peer reaches only the volumes that this site has accepted. */
+function located(
+  asked: Change["volume"],
+  sender: Sender,
+  { peer, volumes }: Grant,
+  states: readonly VolumeState[],
+): Pick<Context, "volume" | "state"> {
+  const storage = peer.spec.accept?.storages?.find(({ from }) => from === asked.storage)?.to;
+  if (storage === undefined) throw notAccepted(sender.peer, `storage "${asked.storage}"`, "storages");
+  const volume = volumes.find((each) => each.volume === asked.volume && each.storage === storage);
+  const state = states.find(({ id }) => id.volume === asked.volume);
+  if (volume !== undefined && state !== undefined) return { volume, state };
+  const what = `volume "${asked.volume}" on storage "${asked.storage}" of guest "${sender.name}"`;
+  throw new QuorateError("TargetNotReady", `the standby site has not accepted a ${what} yet`);
+}

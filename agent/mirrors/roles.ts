@@ -1,0 +1,87 @@
+/** Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no process. */
+import { QuorateError } from "../../lib/errors.ts";
+import { turnIntoCopy } from "../owner/index.ts";
+import { epochOn, newestCompleteSet } from "../replication/index.ts";
+import { type GuestVolume, inspectVolumes, ownerId, snapshotName, type VolumeState } from "../storage/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { driverOf, usableSet } from "./volumes.ts";
+
+export interface Held {
+  readonly volume: GuestVolume;
+  readonly state: VolumeState;
+}
+
+/** Those of the volumes that are here. */
+export async function heldOf(volumes: readonly GuestVolume[], parts: MirrorParts): Promise<Held[]> {
+  const states = await inspectVolumes(volumes, (volume) => driverOf(parts, volume));
+  return volumes.flatMap((volume, i) => (states[i]?.exists ? { volume, state: states[i] } : []));
+}
+
+export function isOwn({ state }: Held): boolean {
+  return state.replicaOf === undefined;
+}
+
+/** Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a branch when the peer sends. */
+export async function release(own: readonly Held[], parts: MirrorParts): Promise<void> {
+  const ends = [];
+  for (const { volume, state } of own) {
+    const [{ replication }, newest] = [driverOf(parts, volume), state.versions.at(-1)];
+    if (newest === undefined || (await replication.isUnchanged?.(volume, newest)) !== true) break;
+    ends.push({ volume, replication, newest });
+  }
+  if (ends.length < own.length || new Set(ends.map(({ newest }) => newest.name)).size > 1)
+    return turnIntoCopy(
+      own.map(({ volume, state }) => [volume, state] as const),
+      parts,
+    );
+  for (const { volume, replication, newest } of ends)
+    await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
+}
+
+/** Raises the epoch that copies record. */
+export async function recordEpoch(copies: readonly Held[], epoch: number, parts: MirrorParts): Promise<void> {
+  for (const { volume, state } of copies) {
+    const stamped = state.versions.filter(({ stamp }) => stamp !== undefined);
+    // The peer goes on from the mirror's snapshot. Later ones may go into a branch.
+    const version = stamped.findLast(({ job }) => job === ownerId(volume.vmid, "mirror")) ?? stamped.at(-1);
+    if (version?.stamp !== undefined && epochOn([state]) < epoch)
+      await driverOf(parts, volume).replication.stamp(volume, { ...version.stamp, epoch }, version);
+  }
+}
+
+/** Makes the newest complete copy the guest's disks. Their epoch is in a snapshot, which jobs take along to other nodes. */
+export async function activate(volumes: readonly GuestVolume[], epoch: number, parts: MirrorParts): Promise<void> {
+  const { clock, node, log, replication: ofNode } = parts;
+  // An agent may have died while it rolled a volume back. Then the volume has lost its name.
+  for (const volume of volumes) await driverOf(parts, volume).replication.finishBranch(volume);
+  const found = await heldOf(volumes, parts);
+  const set = usableSet(found.map(({ state }) => state));
+  const held = found.filter(({ state }) => set?.volumes.includes(state));
+  if (set === undefined || held[0] === undefined)
+    throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
+  const job = ownerId(held[0].volume.vmid, "mirror");
+  const { ahead = [] } = newestCompleteSet(set.volumes) ?? {};
+  for (const { volume, state } of held.filter((one) => !isOwn(one))) {
+    const driver = driverOf(parts, volume);
+    const version = state.versions.find(({ name }) => name === set.name);
+    if (version !== undefined && ahead.includes(state)) {
+      const kept = await driver.replication.branchOff(volume, job, version, clock.wallMs());
+      log.warn({ volume: volume.volume, kept }, `goes on from ${set.name}; newer data are kept beside it`);
+      ofNode.onKept();
+    }
+    await driver.replication.stamp(volume, version?.stamp);
+    await driver.activate(volume, state.guest);
+  }
+  const now = await heldOf(
+    held.map(({ volume }) => volume),
+    parts,
+  );
+  if (now.every(({ state }) => epochOn([state]) >= epoch)) return;
+  const taken = new Set(now.flatMap(({ state }) => state.versions.map(({ name }) => name)));
+  const name = snapshotName(job, clock.wallMs(), taken);
+  for (const { volume, state } of now) {
+    const { replication } = driverOf(parts, volume);
+    await replication.snapshot([volume], name, job, state.stamp && { ...state.stamp, epoch });
+    await replication.hold(volume, job, [name]);
+  }
+}

@@ -1,0 +1,250 @@
+import {
+  agentManager,
+  bytesOf,
+  GUEST_MIRRORS,
+  type Guest,
+  type GuestMirror,
+  type GuestMirrorStatus,
+  type MirrorRun,
+  nodeOfDisk,
+} from "../../crds/index.ts";
+import { counter, execute, patch, rfc3339 } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import {
+  FREEZES_FROM_SECONDS,
+  type ReplicationRequest,
+  type ReplicationSuccess,
+  type ReplicationTarget,
+  RunDisplay,
+  replicate,
+  retentionOf,
+} from "../replication/index.ts";
+import { ownerId } from "../storage/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { failureOf } from "./status.ts";
+import { Tasks } from "./tasks.ts";
+import { mirroredVolumes } from "./volumes.ts";
+
+/** The standby needs a moment for a new guest or epoch. For so many tries, that is shown as no failure. */
+const PATIENCE = 4;
+
+const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
+  "namespace",
+  "guest",
+  "outcome",
+  "reason",
+]);
+const sentBytes = counter(
+  "quorate_mirror_sent_bytes_total",
+  "Bytes that good runs have sent from this node to a peer.",
+  ["namespace", "guest"],
+);
+
+export interface SenderOptions {
+  readonly target: (mirror: GuestMirror) => ReplicationTarget;
+  /** Anything that is different when the peer may take what it has refused. */
+  readonly news: (mirror: GuestMirror) => unknown;
+  readonly onEnd: () => void;
+  readonly onSent: (vmid: number) => void;
+}
+
+/** A run that has succeeded, as this agent knows it before the caches do. */
+interface Done {
+  readonly uid: string | undefined;
+  readonly sent: MirrorRun;
+  /** When it began, on the clock's elapsedMs. */
+  readonly beganMs: number;
+  readonly nextSyncTime: string | undefined;
+}
+
+/** Sends the guests of this node to their peers, when their settings or a handover ask for it. */
+export class Sender {
+  readonly #parts: MirrorParts;
+  readonly #options: SenderOptions;
+  readonly #tasks: Tasks;
+  readonly #done = new Map<string, Done>();
+  /** By guest: what its present or last run was begun for. */
+  readonly #turns = new Map<string, string>();
+
+  constructor(parts: MirrorParts, options: SenderOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#tasks = new Tasks(parts.clock, options.onEnd);
+  }
+
+  /** Begins the runs that are due, and ends those that are in the way of a move or a handover. */
+  look(): void {
+    const { caches, replication } = this.#parts;
+    const ours = this.#parts.mirrors().flatMap((mirror) => {
+      const guest = this.#parts.guestOf(mirror);
+      return guest !== undefined && this.#isSource(mirror, guest) ? { mirror, guest, name: mirror.metadata.name } : [];
+    });
+    const turns = new Map(ours.map(({ name, mirror }) => [name, turnOf(mirror)]));
+    void this.#tasks.drop((name) => turns.get(name) !== this.#turns.get(name));
+    for (const name of this.#done.keys()) if (!turns.has(name)) this.#done.delete(name);
+    const limit = caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity;
+    const since = ({ mirror }: (typeof ours)[number]) => Date.parse(mirror.status?.sent?.dataTime ?? "") || Infinity;
+    for (const { mirror, guest, name } of ours.sort((a, b) => since(a) - since(b) || 0)) {
+      const why = this.#why(mirror);
+      const { phase, sent, peer } = mirror.status ?? {};
+      // A first copy may take hours, and leaves one place to the others. A guest that is handed over is down, and does not wait.
+      const places = phase === "Sending" ? Infinity : sent === undefined ? Math.max(1, limit - 1) : limit;
+      const heard = [peer?.role, peer?.phase, peer?.epoch, peer?.nodeName, peer?.refusal, this.#options.news(mirror)];
+      const wish = JSON.stringify([turnOf(mirror), why, mirror.status?.settings, heard, this.#done.get(name)?.beganMs]);
+      if (why === undefined || this.#tasks.running >= places || !this.#tasks.isDue(name, wish)) continue;
+      const release = replication.claimForRun(name);
+      if (release === undefined) continue;
+      this.#turns.set(name, turnOf(mirror));
+      this.#tasks.begin(name, wish, (signal, failures) =>
+        this.#run(mirror, guest, why, { signal, failures }).finally(release),
+      );
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#tasks.drop(() => true);
+  }
+
+  /** A guest that is bound here but has not started here has its newest data on its last node. */
+  #isSource({ metadata, status }: GuestMirror, guest: Guest): boolean {
+    const { node, replication } = this.#parts;
+    const { nodeName, lastNodeName, volumes = [], vmid } = guest.status ?? {};
+    const isHere = nodeName === node && lastNodeName === node && volumes.length > 0 && vmid === status?.vmid;
+    const sends = status?.role === "Primary" && status.phase !== "Promoting" && status.settings !== undefined;
+    return isHere && sends && metadata.deletionTimestamp === undefined && !replication.isLeaving(metadata.name);
+  }
+
+  #why({ metadata, status = {} }: GuestMirror): Why | undefined {
+    const { clock } = this.#parts;
+    const { phase, epoch = 0, handover, settings, nextSyncTime, mirrorName } = status;
+    const known = this.#done.get(metadata.name);
+    const done = known?.uid === metadata.uid ? known : undefined;
+    const sent = done?.sent ?? status.sent;
+    if (phase === "Sending") return handover !== undefined && sent?.handover !== handover ? "Handover" : undefined;
+    if (phase !== "Active" || settings === undefined || mirrorName === undefined) return undefined;
+    if (settings.runNow !== undefined && settings.runNow !== sent?.runNow) return "Asked";
+    if (settings.suspend) return undefined;
+    if (sent?.epoch !== epoch) return "Schedule";
+    if (settings.intervalSeconds !== undefined)
+      return clock.elapsedMs() - (done?.beganMs ?? -Infinity) >= settings.intervalSeconds * 1000
+        ? "Interval"
+        : undefined;
+    const nextMs = Date.parse(nextSyncTime ?? "");
+    const isUsed = done?.nextSyncTime === nextSyncTime || Date.parse(sent.dataTime) >= nextMs;
+    return nextMs <= clock.wallMs() && !isUsed ? "Schedule" : undefined;
+  }
+
+  async #run(
+    mirror: GuestMirror,
+    guest: Guest,
+    why: Why,
+    how: { signal: AbortSignal; failures: number },
+  ): Promise<void> {
+    const { host, clock, log, storages, replication, namespace } = this.#parts;
+    const { name } = mirror.metadata;
+    const [beganMs, startTime] = [clock.elapsedMs(), rfc3339(clock.wallMs())];
+    const display = new RunDisplay(clock, false, (progress) =>
+      this.#write(mirror, {
+        transfer: {
+          ...NO_TRANSFER,
+          state: "Running",
+          startTime,
+          bytes: progress?.bytes ?? null,
+          total: progress?.total ?? null,
+        },
+      }),
+    );
+    const source = replication.source(guest);
+    const requireAtRest = async () => {
+      if (why !== "Handover" || (await source.isAtRest())) return;
+      throw new QuorateError("NotStopped", `guest "${name}" has a process, so this is not its last run`);
+    };
+    const record = async (success: ReplicationSuccess) => {
+      await Promise.all([display.end(), requireAtRest()]);
+      await this.#record(mirror, why, success, beganMs);
+    };
+    try {
+      await requireAtRest();
+      const parts = { ...source, host, clock, record, target: this.#options.target(mirror) };
+      const result = await replicate(
+        this.#requestOf(mirror, guest, why),
+        { ...parts, storage: (storage) => storages.of(storage), onProgress: (progress) => display.sent(progress) },
+        how.signal,
+      );
+      if (result.outcome === "Failed") throw new QuorateError(result, result.message);
+      runs.inc({ namespace, guest: name, outcome: "Succeeded", reason: "" });
+      sentBytes.inc({ namespace, guest: name }, result.bytes);
+      log[result.bytes > 0 ? "info" : "debug"]({ guest: name, run: result.log, bytes: result.bytes }, "mirrored");
+    } catch (error) {
+      await display.end();
+      const failure = failureOf(error);
+      if (how.signal.aborted || (failure.reason === "TargetNotReady" && how.failures < PATIENCE)) {
+        if (display.wasShown) await this.#write(mirror, { transfer: null });
+        throw error;
+      }
+      runs.inc({ namespace, guest: name, outcome: "Failed", reason: failure.reason });
+      log.warn({ guest: name, reason: failure.reason }, failure.message);
+      await this.#write(mirror, { transfer: { ...NO_TRANSFER, state: "Failed", startTime, ...failure } });
+      throw error;
+    }
+  }
+
+  #requestOf(mirror: GuestMirror, guest: Guest, why: Why): ReplicationRequest {
+    const { node, replication } = this.#parts;
+    const { vmid = 0, epoch = 0, settings } = mirror.status ?? {};
+    const target = `peer "${mirror.spec.peerName}"`;
+    const { bandwidth, intervalSeconds = Infinity, setAside } = settings ?? {};
+    // A volume that was added has no disk before the next start.
+    const hasDisk = (volume: string) => guest.status?.volumes?.some(({ name }) => name === volume) === true;
+    return {
+      ...{ job: ownerId(vmid, "mirror"), mirror: { epoch }, source: node, target, ...replication.surroundings(vmid) },
+      volumes: mirroredVolumes(mirror).filter(({ volume }) => hasDisk(volume) && nodeOfDisk(guest, volume) === node),
+      ...(bandwidth !== undefined && why !== "Handover" && { bytesPerSecond: bytesOf(bandwidth) }),
+      ...(settings && { retention: retentionOf({ spec: settings }) }),
+      settings: {
+        existingSnapshots: "Skip",
+        emptySnapshotsOfOthers: "Keep",
+        ...(setAside && { setAsideOnNodeName: target }),
+      },
+      skipsUnchanged: why === "Interval",
+      sparesGuest: intervalSeconds < FREEZES_FROM_SECONDS,
+    };
+  }
+
+  async #record(mirror: GuestMirror, why: Why, success: ReplicationSuccess, beganMs: number): Promise<void> {
+    const { metadata, status: { epoch = 0, vmid = 0, handover, settings, nextSyncTime, sent: before } = {} } = mirror;
+    const sent: MirrorRun = {
+      ...{ epoch, snapshotName: success.snapshot, dataTime: rfc3339(success.createdAt * 1000), bytes: success.bytes },
+      full: success.volumes.some(({ kind }) => kind === "full"),
+      milliseconds: Math.round(success.durationSeconds * 1000),
+      ...(why === "Handover" && handover !== undefined && { handover }),
+      ...(settings?.runNow !== undefined && { runNow: settings.runNow }),
+    };
+    await this.#write(mirror, { sent: { handover: null, runNow: null, ...sent }, transfer: null });
+    const isUsed =
+      Date.parse(nextSyncTime ?? "") <= Date.parse(sent.dataTime) || (why === "Schedule" && before?.epoch === epoch);
+    this.#done.set(metadata.name, {
+      uid: metadata.uid,
+      sent,
+      beganMs,
+      nextSyncTime: isUsed ? nextSyncTime : undefined,
+    });
+    if (before?.epoch !== epoch) this.#options.onSent(vmid);
+  }
+
+  async #write({ metadata }: GuestMirror, status: Partial<Record<keyof GuestMirrorStatus, unknown>>): Promise<void> {
+    const { client, node } = this.#parts;
+    const change = { metadata: { uid: metadata.uid }, status };
+    await execute(client, patch(GUEST_MIRRORS, metadata, change, agentManager(node), "status"));
+  }
+}
+
+type Why = "Handover" | "Asked" | "Schedule" | "Interval";
+
+/** A merge patch leaves what it does not name. */
+const NO_TRANSFER = { bytes: null, total: null, reason: null, message: null };
+
+/** A run ends when this changes. */
+function turnOf({ metadata, status }: GuestMirror): string {
+  return JSON.stringify([metadata.uid, status?.epoch, status?.phase === "Sending" && status.handover]);
+}
