@@ -123,6 +123,7 @@ export class NodeAgent {
     return [
       this.#parts.consoles?.run(signal) ?? Promise.resolve(),
       this.#parts.snapshots?.run(signal) ?? Promise.resolve(),
+      this.#parts.mirrors?.run(signal, () => corosync.quorate()) ?? Promise.resolve(),
       every(SLEEP_MS, "sleep", () => sleep.look()),
       every(TICK_MS, "shutdown", async () => {
         await shutdown.look(this.#lrm?.ended === true);

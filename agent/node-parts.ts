@@ -24,6 +24,7 @@ import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import { clusterRecords, HostMechanics, LiveMoves, type Mechanics } from "./migration/index.ts";
+import { NodeMirrors } from "./mirrors/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
@@ -60,6 +61,7 @@ export interface GuestParts {
   readonly health: Pick<GuestHealth, "check">;
   readonly consoles?: Pick<ConsoleSessions, "run">;
   readonly snapshots?: { run(signal: AbortSignal): Promise<void> };
+  readonly mirrors?: Pick<NodeMirrors, "run"> | undefined;
   readonly load: Pick<NodeLoad, "measure" | "usage">;
   readonly guests: GuestWatch;
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
@@ -137,7 +139,7 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
 }
 
 export function guestParts(given: PartsOptions & Replaced, parts: HostParts): GuestParts {
-  const { permit, renewedAt, onChange, replication: replicate = (of) => new NodeReplication(of), ...options } = given;
+  const { permit, renewedAt, onChange, replication: _, ...options } = given;
   const { client, clock, host, log, node, namespace } = options;
   const { caches, events } = parts;
   const { storages, media, drivers, ...others } = driverParts(options, parts, () => void guests.look().catch(() => {}));
@@ -164,9 +166,9 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
     renewedAt,
     onChange,
   });
-  const replication = replicate({
+  const { replication, mirrors } = copyParts(given, {
     ...{ ...options, caches, storages, drivers, guests },
-    isAtRest: (guest) => owner.isAtRest(guest),
+    isAtRest: (guest): Promise<boolean> => owner.isAtRest(guest),
     isArriving: (name): boolean => moves.incoming().includes(name),
     report: () => inventory.flush(),
   });
@@ -179,7 +181,7 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
       return guest === undefined ? undefined : guests.latest(guest);
     },
     media: (guest, signal) => media.of(guest, signal),
-    requireDisks: (guest) => snapshots.sources.requireDisks(guest),
+    requireDisks: (guest) => snapshots.sources.requireDisks(guest).then(() => mirrors?.requireDisks(guest)),
     onOutcome: (name, error) => health.startEnded(name, error),
     isAdopted: () => caches.continues(),
     twinsOf: (name) => caches.twinsOf(name),
@@ -193,8 +195,15 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, snapshots.restores(), guests.here()];
   const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
-  const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, moves };
+  const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, moves, mirrors };
   return { ...others, storages, drivers, media, ...made, sleep: sleepWatch(given, parts, drivers) };
+}
+
+/** A simulated host has no sockets, so it has no peers either. */
+function copyParts({ replication: simulated }: Replaced, options: NodeReplicationOptions) {
+  if (simulated !== undefined) return { replication: simulated(options), mirrors: undefined };
+  const replication = new NodeReplication(options);
+  return { replication, mirrors: new NodeMirrors({ ...options, replication: replication.forMirrors }) };
 }
 
 function liveMoves(

@@ -37,6 +37,12 @@ table inet quorate {
     assert.ok(!rules.some((rule) => /drop|table/.test(rule)));
   });
 
+  it("opens the port for peers only if there is one", () => {
+    const rules = (hasPeers: boolean) => firewallRules({ ...clusterWithPorts(), hasPeers, rulesOnly: true });
+    assert.match(rules(true), /^tcp dport 8474 accept$/m);
+    assert.doesNotMatch(rules(false), /8474/);
+  });
+
   it("takes nothing from a status that is no port", () => {
     const { cluster, nodes } = clusterWithPorts();
     const requiredPorts = [{ protocol: "UDP" as const, ports: "1 accept", from: "nodes", to: "nodes", purpose: "x" }];

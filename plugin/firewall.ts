@@ -1,12 +1,21 @@
 /** The ports between the hosts of a cluster, as rules of nftables. Pure. */
 
 import { isIP } from "node:net";
-import { type Cluster, type ClusterNode, type Guest, networksOf, type RequiredPort } from "../crds/index.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  type Guest,
+  MIRROR_PORT,
+  networksOf,
+  type RequiredPort,
+} from "../crds/index.ts";
 import { familyOf, isInNetwork } from "../lib/networks.ts";
 
 export interface FirewallInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
+  /** The cluster has a ClusterPeer. */
+  readonly hasPeers?: boolean;
   /** Only the rules, for a chain of the host's own firewall. Otherwise a whole table that also closes the ports for all others. */
   readonly rulesOnly: boolean;
 }
@@ -15,13 +24,15 @@ export interface FirewallInput {
  * A file for `nft -f`. It is the same for all hosts of the cluster, and can be loaded again. Rules in a table of their own cannot open what another table
  * drops, so a host with a firewall of its own includes the rules there.
  */
-export function firewallRules({ cluster, nodes, rulesOnly }: FirewallInput): string {
+export function firewallRules({ cluster, nodes, hasPeers, rulesOnly }: FirewallInput): string {
   const { name, namespace } = cluster.metadata;
   const incoming = (cluster.status?.requiredPorts ?? []).filter(({ to }) => to === "nodes" || isNetwork(to));
   // One port may be open for several networks.
   const isLast = (port: RequiredPort) =>
     incoming.findLast(({ protocol, ports }) => protocol === port.protocol && ports === port.ports) === port;
   const rules = incoming.flatMap((port) => rulesFor(port, nodes, !rulesOnly && isLast(port)));
+  // Behind NAT, a peer's connections come from other addresses than those at which it is reached.
+  if (hasPeers) rules.push("# agents of peers, known by their certificates", `tcp dport ${MIRROR_PORT} accept`);
   const without = nodes.filter(({ status }) => (status?.links ?? []).length === 0).map(({ metadata }) => metadata.name);
   const head = [
     `# What the hosts of cluster ${name} (namespace ${namespace}) must let in from each other, by "kubectl quorate firewall".`,

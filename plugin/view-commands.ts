@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { CLUSTER_NODES, GUESTS } from "../crds/index.ts";
+import { CLUSTER_NODES, CLUSTER_PEERS, GUESTS } from "../crds/index.ts";
 import { addCheck } from "./check/command.ts";
 import { findCluster, readCluster, readWarnings } from "./cluster-view.ts";
 import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "./command-line.ts";
@@ -54,11 +54,12 @@ export function addViews(top: Command): void {
       withConnection(
         async ({ client, namespace }, { rulesOnly, bridges }: { rulesOnly: boolean; bridges: boolean }) => {
           if (bridges) return print(bridgeRules((await client.list(GUESTS, { namespace })).items));
-          const [cluster, nodes] = await Promise.all([
+          const [cluster, nodes, peers] = await Promise.all([
             findCluster(client, namespace),
             client.list(CLUSTER_NODES, { namespace }),
+            client.list(CLUSTER_PEERS, { namespace }),
           ]);
-          print(firewallRules({ cluster, nodes: nodes.items, rulesOnly }));
+          print(firewallRules({ cluster, nodes: nodes.items, hasPeers: peers.items.length > 0, rulesOnly }));
         },
       ),
     );
