@@ -37,16 +37,18 @@ export class BenchChild {
   readonly #ended: Promise<void>;
   #asked = 0;
 
-  /** @param log where its standard error goes */
+  /** @param options.log where its standard error goes @param options.prefix a command that starts Node, such as nsenter */
   constructor(
     module: URL,
     args: readonly string[],
-    options: { readonly log: string; readonly nodeOptions?: readonly string[] },
+    options: { readonly log: string; readonly nodeOptions?: readonly string[]; readonly prefix?: readonly string[] },
   ) {
     const log = openSync(options.log, "w");
     this.#name = module.pathname;
+    const [execPath = "", ...before] = [...(options.prefix ?? []), process.execPath];
     this.#process = fork(module, args, {
-      execArgv: [...process.execArgv, ...(options.nodeOptions ?? [])],
+      execPath,
+      execArgv: [...before, ...process.execArgv, ...(options.nodeOptions ?? [])],
       stdio: ["ignore", log, log, "ipc"],
     });
     this.#process.on("message", ({ id, result, error }: Answer) => {
