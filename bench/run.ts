@@ -14,6 +14,7 @@ import { live } from "./live.ts";
 import { LOSSES } from "./losses.ts";
 import { manyClusters } from "./many-clusters.ts";
 import { manyGuests } from "./many-guests.ts";
+import { mirror } from "./mirror/index.ts";
 import { failoverOfPacemaker } from "./pacemaker.ts";
 import { replication } from "./replication/index.ts";
 import { simulateFaults } from "./simulate-faults.ts";
@@ -65,6 +66,9 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --full N         MiB of data in the smaller disk on btrfs; the larger has ten times as much, and those on zfs-fuse a tenth [1024]
       --delta N        MiB that are changed [10]
       --runs N         medians of so many changes [3]
+  mirror           a difference to a second site, over 50 ms and 100 Mbit/s, beside syncoid over ssh, on zfs-fuse (root; minutes)
+      --delta N        MiB that are changed [10]
+      --runs N         medians of so many changes [7 here]
   ui               first paint and update of kubectl quorate ui in Chromium, beside kubectl get, on a real kube-apiserver
       --guests N       how many [1000 here]
       --under-ha N     of these, with a copy each [all]
@@ -198,6 +202,7 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     });
   },
   backups: () => backups({ fullMib: count("full"), deltaMib: count("delta"), runs: count("runs", 3) }),
+  mirror: () => mirror({ deltaMib: count("delta"), runs: count("runs", 7) }),
   "replication-btrfs": () => replication({ type: "Btrfs", ...copying() }),
   "replication-zfs": () => {
     if (positionals.length > 0) return replication({ type: "ZFS", ...copying() });
