@@ -40,7 +40,9 @@ export function concerns(view: ClusterView, safeguards: readonly Safeguard[] = [
   return objects.flatMap((object) => {
     const all: readonly Condition[] = object.status?.conditions ?? [];
     const bad = all.filter((one) => isBad(one) && !isNormal(object.kind, one));
-    const causes = bad.filter(({ type }) => type !== "Ready");
+    // Ready of a GuestMirror has causes of its own, which matter more than the age of its copy.
+    const summary = object.kind === "GuestMirror" ? "Fresh" : "Ready";
+    const causes = bad.filter(({ type }) => type !== summary);
     const { kind, metadata } = object;
     return (causes.length > 0 ? causes : bad).map((condition) => ({ kind, name: metadata.name, condition }));
   });

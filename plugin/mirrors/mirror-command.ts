@@ -1,25 +1,22 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   CLUSTER_PEERS,
-  findCondition,
   GUEST_MIRRORS,
   GUESTS,
-  type GuestMirror,
   MIRRORS,
   type Mirror,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { bytes } from "../age.ts";
 import { findCluster } from "../cluster-view.ts";
 import { clock, type Format, formatOption, print, show, withConnection } from "../command-line.ts";
 import { type Connection, durationOf, objectName } from "../connection.ts";
 import { notFound, usageError } from "../failures.ts";
-import { mirrorReport, mirrorReports, readMirroring } from "../mirror-reports.ts";
-import { printerOn } from "../printer.ts";
+import { mirrorReports, readMirroring } from "../mirror-reports.ts";
 import { objectNames } from "../selection.ts";
 import { mirrorTable } from "../show-mirrors.ts";
-import { answered, type WaitFlags, waitOption } from "../waiting.ts";
+import { type WaitFlags, waitOption } from "../waiting.ts";
+import { followRun, guestsOf } from "./follow-run.ts";
 import { wholeNumber } from "./peer-command.ts";
 
 const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
@@ -112,7 +109,7 @@ async function create(at: Connection, name: string, guests: readonly string[], f
   };
   const mirror = await client.create(MIRRORS, { metadata: { namespace, name }, spec } as Mirror, AS_PLUGIN);
   print(`Mirror ${name} created: its guests are sent to ${peerName}\n`);
-  if (flags.wait) await follow(at, mirror, flags);
+  if (flags.wait) await followRun(at, mirror, flags);
 }
 
 async function run(at: Connection, name: string, flags: FollowFlags): Promise<void> {
@@ -124,59 +121,7 @@ async function run(at: Connection, name: string, flags: FollowFlags): Promise<vo
   }
   const mirror = await client.mergePatch(MIRRORS, { namespace, name }, { spec: { runNow: now() } }, AS_PLUGIN);
   print(`${name}: asked to run now\n`);
-  if (flags.wait) await follow(at, mirror, flags);
-}
-
-/** Until each guest was sent for this `runNow`, or has failed since. @throws QuorateError RunFailed, NothingSelected */
-async function follow(at: Connection, { metadata, spec }: Mirror, { timeout }: WaitFlags): Promise<void> {
-  const { name, generation = 0 } = metadata;
-  const printer = printerOn(process.stdout);
-  const ended = new Map<string, boolean>();
-  const before = new Map((await guestsOf(at, name)).map((guest) => [guest.metadata.name, guest.status]));
-  await answered(at, { object: `mirror/${name}`, timeout }, async () => {
-    const mirror = await at.client.get(MIRRORS, { namespace: at.namespace, name });
-    if (mirror === undefined) throw new QuorateError("Aborted", `Mirror "${name}" was deleted`);
-    if ((mirror.status?.observedGeneration ?? 0) < generation) return undefined;
-    const count = mirror.status?.guests ?? 0;
-    if (count === 0) throw new QuorateError("NothingSelected", `${name}: ${findCondition(mirror, "Ready")?.message}`);
-    const guests = await guestsOf(at, name);
-    for (const guest of guests.filter((each) => !ended.has(each.metadata.name))) {
-      const outcome = outcomeOf(guest, spec.runNow ?? "", before.get(guest.metadata.name));
-      if (outcome === undefined) continue;
-      ended.set(guest.metadata.name, outcome.isSent);
-      printer.line(`${guest.metadata.name}: ${outcome.text}`);
-    }
-    const waiting = guests.filter((guest) => !ended.has(guest.metadata.name)).map(mirrorReport);
-    const shown = waiting.find(({ message }) => message?.startsWith("sending")) ?? waiting[0];
-    if (shown !== undefined) printer.progress(`${shown.name}: ${shown.message ?? "waits for its run"}`);
-    return (waiting.length === 0 && guests.length >= count) || undefined;
-  });
-  const failed = [...ended].filter(([, isSent]) => !isSent).map(([guest]) => guest);
-  if (failed.length > 0)
-    throw new QuorateError("RunFailed", `not sent: ${failed.join(", ")}. The Mirror goes on trying`);
-}
-
-function outcomeOf({ spec, status = {} }: GuestMirror, runNow: string, before: GuestMirror["status"]) {
-  const { role, sent, transfer, peer, dataTime = "" } = status;
-  const refusal = status.refusal ?? peer?.refusal;
-  if (refusal !== undefined) return { isSent: false, text: `refused: ${refusal}` };
-  // A standby sees no runs, only their data. These have whole seconds.
-  if (role === "Standby")
-    return peer?.settings?.runNow === runNow &&
-      dataTime !== before?.dataTime &&
-      Date.parse(dataTime) > Date.parse(runNow) - 1000
-      ? { isSent: true, text: `received from ${spec.peerName}` }
-      : undefined;
-  if (sent?.runNow === runNow)
-    return { isSent: true, text: `sent ${bytes(sent.bytes ?? 0)}${sent.full ? ", in full" : " of changes"}` };
-  const isNew = before?.transfer?.state !== "Failed" || before.transfer.startTime !== transfer?.startTime;
-  return transfer?.state === "Failed" && isNew
-    ? { isSent: false, text: `${transfer.reason}: ${transfer.message}` }
-    : undefined;
-}
-
-async function guestsOf({ client, namespace }: Connection, mirror: string): Promise<GuestMirror[]> {
-  return (await client.list(GUEST_MIRRORS, { namespace })).items.filter(({ status }) => status?.mirrorName === mirror);
+  if (flags.wait) await followRun(at, mirror, flags);
 }
 
 async function confirmPrimary(

@@ -68,7 +68,7 @@ function addPairing(peer: Command): void {
       "bridges that promoted guests may use; one name if it is the same",
       listOf(namePair),
     )
-    .option("--room <bytes>", "accept copies of this size in all, such as 500Gi [no limit]")
+    .option("--room <bytes>", "accept volumes of this size in all, such as 500Gi [no limit]")
     .option("--copies <count>", "nodes that hold each copy, from 1 to 3 [1]", wholeNumber)
     .option(
       "--allow <privileges>",

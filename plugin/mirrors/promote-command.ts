@@ -19,10 +19,13 @@ import { answered, type WaitFlags, waitOption } from "../waiting.ts";
 interface PromoteFlags extends WaitFlags {
   readonly mirror?: string;
   readonly all?: boolean;
+  readonly unplanned?: boolean;
   readonly confirmOff?: string;
   readonly acceptDataAge?: number;
   readonly wait: boolean;
 }
+
+const DOUBTS = new Set<string | undefined>(["BothPrimary", "WaitsForPeer"]);
 
 /** `kubectl quorate promote`. */
 export function addPromoting(top: Command): void {
@@ -32,6 +35,7 @@ export function addPromoting(top: Command): void {
     .argument("[guests...]", "names of their GuestMirrors", objectNames)
     .option("--mirror <name>", "all guests of this Mirror", objectName)
     .option("--all", "all guests of which this site is the standby")
+    .option("--unplanned", "without the peer; needs the next two options, which imply it")
     .option(
       "--confirm-off <peer>",
       "unplanned: you know that this peer is off. If it is not, the guests run twice",
@@ -50,7 +54,7 @@ async function promote(at: Connection, names: readonly string[], flags: PromoteF
     throw usageError("name the guests, or choose them with --mirror or with --all");
   const guests = await chosen(at, names, flags);
   if (guests.length === 0) return print("this site is their primary already\n");
-  const isPlanned = confirmOff === undefined && acceptDataAge === undefined;
+  const isPlanned = !flags.unplanned && confirmOff === undefined && acceptDataAge === undefined;
   if (!isPlanned) requireConfirmation(guests, flags);
   const spec = {
     guestNames: guests.map(({ metadata }) => metadata.name),
@@ -66,7 +70,7 @@ async function promote(at: Connection, names: readonly string[], flags: PromoteF
   if (flags.wait) await follow(at, name, flags);
 }
 
-/** Without those whose primary this site is. One that an earlier Promotion has left half way is among them. */
+/** Without those whose primary this site is beyond doubt. */
 async function chosen({ client, namespace }: Connection, names: readonly string[], { mirror }: PromoteFlags) {
   const { items } = await client.list(GUEST_MIRRORS, { namespace });
   const known = new Set(items.map(({ metadata }) => metadata.name));
@@ -81,7 +85,7 @@ async function chosen({ client, namespace }: Connection, names: readonly string[
       `${namespace} has no mirrored guest${which}; see kubectl quorate mirror -n ${namespace}`,
     );
   }
-  return meant.filter(({ status }) => status?.role !== "Primary" || status.phase === "Promoting");
+  return meant.filter((guest) => guest.status?.phase !== "Active" || DOUBTS.has(findCondition(guest, "Ready")?.reason));
 }
 
 /** @throws QuorateError Usage, with what the person has to decide on */
@@ -135,5 +139,6 @@ async function follow(at: Connection, name: string, { timeout }: WaitFlags): Pro
 
 function lineOf({ phase, message, dataTime }: PromotedGuest, { spec }: Promotion): string {
   if (phase !== "Completed") return message === undefined ? phase : `${phase}: ${message}`;
-  return `promoted, with all that it wrote${spec.type === "Planned" || dataTime === undefined ? "" : ` until ${dataTime}`}`;
+  const until = spec.type === "Planned" || dataTime === undefined ? "" : `, with what it wrote until ${dataTime}`;
+  return `promoted${until}; ${message}`;
 }

@@ -168,7 +168,9 @@ describe("kubectl quorate ui in Chromium", { skip }, () => {
     ]);
     await sees(/MirrorsOn schedule2 guests.*westConnected.*1 to it, 1 from it4d ago/);
     await status("ClusterPeer", "west", { conditions: [condition("Ready", "False", "NotConnected", "no answer")] });
-    await status("GuestMirror", "web1", { conditions: [condition("Fresh", "False", "Late", "its copy is late")] });
+    await status("GuestMirror", "web1", {
+      conditions: ["Ready", "Fresh"].map((type) => condition(type, "False", "Stale", "its copy is late")),
+    });
     await sees(/Other site is not reached.*west: no answer.*Mirror is behind.*web1: its copy is late/, ".problems");
     await open("guests/web1");
     await sees(/allto west2d agoBehind/, ".kept");

@@ -9,7 +9,7 @@ type Advice = readonly [tone: Tone, title: string, remedy: string, words?: strin
 const NODES = "quorate nodes";
 const WHY = "quorate why {}";
 
-/** By kind and type of the condition, or by kind alone. The order is that of the page. */
+/** By kind and reason or type of the condition, or by kind alone. The order is that of the page. */
 const ADVICE: Readonly<Record<string, Advice>> = {
   "Cluster Quorate": [
     "bad",
@@ -37,6 +37,18 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     "Promoted at the other site",
     "The guest is stopped here. What it wrote since its last run is kept as a recovery point.",
     "quorate recovery-points",
+  ],
+  "GuestMirror BothPrimary": [
+    "bad",
+    "Both sites are primary",
+    "The guest may run twice. Follow the message.",
+    "quorate mirror",
+  ],
+  "GuestMirror WaitsForPeer": [
+    "bad",
+    "Guest waits for the other site",
+    "It may have been promoted there. Repair the link, or ask there and confirm that it was not.",
+    "quorate mirror confirm-primary {}",
   ],
   BackupStore: [
     "bad",
@@ -100,7 +112,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     "Mirrors wait. Check its hosts, the link, TCP port 8474, and that each site trusts the other.",
     "quorate peer",
   ],
-  "GuestMirror Fresh": [
+  "GuestMirror Stale": [
     "warn",
     "Mirror is behind",
     "An unplanned promotion would lose more than planned. Repair what the message names.",
@@ -164,7 +176,8 @@ function isCause(all: readonly ProblemReport[]): (problem: ProblemReport) => boo
   };
 }
 
-function keyOf({ kind, type }: ProblemReport): string {
+function keyOf({ kind, type, reason }: ProblemReport): string {
+  if (kind === "GuestMirror" && `${kind} ${reason}` in ADVICE) return `${kind} ${reason}`;
   return `${kind} ${type}` in ADVICE || !(kind in ADVICE) ? `${kind} ${type}` : kind;
 }
 
