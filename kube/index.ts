@@ -9,6 +9,7 @@ export {
   NotFoundError,
   UnreachableError,
 } from "./api-errors.ts";
+export { backoffMs } from "./backoff.ts";
 export {
   type KubeApi,
   KubeClient,

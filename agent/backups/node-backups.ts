@@ -9,7 +9,7 @@ import {
   RESTORES,
   type Restore,
 } from "../../crds/index.ts";
-import type { KubeObject, ResourceType, WatchCache } from "../../kube/index.ts";
+import { backoffMs, type KubeObject, type ResourceType, type WatchCache } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { Turns } from "../turns.ts";
 import { watchOf } from "../watch.ts";
@@ -26,7 +26,7 @@ interface Task {
   readonly work: (signal: AbortSignal) => Promise<void>;
 }
 
-const LONGEST_PAUSE_MS = 300_000;
+const BACKOFF = { baseMs: 2_000, maxMs: 300_000 };
 /** Failures that need no person. Half an hour of tries outlasts the lock of a dead restic. */
 const PASSING = new Set(["Locked", "StoreLocked", "ApiServerUnreachable", "ApiServerTimeout", "TooManyRequests"]);
 const TRIES = 13;
@@ -43,6 +43,7 @@ export class NodeBackups {
   readonly #done = new Map<string, string>();
   readonly #turns = new Turns();
   #wanted = new Map<string, Task>();
+  #here: { readonly of: readonly Guest[]; readonly guests: readonly Guest[] } | undefined;
   #signal: AbortSignal | undefined;
   #prepared: Promise<void> | undefined;
 
@@ -105,7 +106,7 @@ export class NodeBackups {
 
   async #repeat(key: string, signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#parts;
-    for (let pauseMs = 2_000; !signal.aborted; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let failures = 1; !signal.aborted; failures++) {
       const task = this.#wanted.get(key);
       if (task === undefined) return;
       try {
@@ -114,6 +115,7 @@ export class NodeBackups {
       } catch (error) {
         if (!signal.aborted) log.warn({ task: key, reason: classify(error).reason }, classify(error).message);
       }
+      const pauseMs = backoffMs(failures, BACKOFF);
       // A new request, such as for a corrected Secret, ends the pause.
       for (let ms = 0; ms < pauseMs && !signal.aborted && this.#wanted.get(key)?.word === task.word; ms += 2_000)
         await clock.sleep(2_000, signal).catch(() => {});
@@ -155,15 +157,20 @@ export class NodeBackups {
   }
 
   #ofGuests(): [string, Task][] {
-    const { caches, node } = this.#parts;
     const inUse = Map.groupBy(this.#backups.list(), ({ spec }) => spec.guestName);
-    const here = caches.continues()
-      ? caches.guests().filter(({ status }) => status?.nodeName === node && status.vmid !== undefined)
-      : [];
-    return here.map((guest) => {
+    return (this.#parts.caches.continues() ? this.#guestsHere() : []).map((guest) => {
       const word = (inUse.get(guest.metadata.name) ?? []).map(({ metadata }) => metadata.uid).join();
       return [`snapshots ${guest.metadata.uid}`, { word, work: () => releaseSnapshots(this.#parts, guest) }];
     });
+  }
+
+  /** Each report of progress is an event, and the cluster may have thousands of guests. Their list is the same object until one changes. */
+  #guestsHere(): readonly Guest[] {
+    const { caches, node } = this.#parts;
+    const of = caches.guests();
+    if (this.#here?.of !== of)
+      this.#here = { of, guests: of.filter(({ status }) => status?.nodeName === node && status.vmid !== undefined) };
+    return this.#here.guests;
   }
 
   /** A step ends with one write of the status. If only that write fails, the work is not done again. */
@@ -181,7 +188,7 @@ export class NodeBackups {
           await writeStatus(parts, type, object, phaseOf(parts, object, object.status?.phase ?? "", failure)).catch(
             () => {},
           );
-          await parts.clock.sleep(Math.min(2_000 * 2 ** tries, LONGEST_PAUSE_MS), signal);
+          await parts.clock.sleep(backoffMs(tries + 1, BACKOFF), signal);
         }
       }
     };
