@@ -5,9 +5,19 @@ import { until } from "../../kube/testing/until.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { processLog } from "../../lib/log.ts";
 import { replicate } from "../replication/index.ts";
-import { checksum, diskOf, scribble, shell, succeeded, TwoNodes, volumeRef } from "../replication/testing/index.ts";
+import {
+  checksum,
+  diskOf,
+  FIRST_CONTAINER,
+  scribble,
+  shell,
+  succeeded,
+  TwoNodes,
+  volumeRef,
+} from "../replication/testing/index.ts";
 import { GuestSources } from "../snapshots/sources.ts";
 import { FoundHere } from "../status/found.ts";
+import { IN_KERNEL, listing, makeArchive, ROOT } from "../storage/testing/file-systems.ts";
 import { anyZfs, underTest } from "../storage/testing/under-test.ts";
 import { importDisks } from "./index.ts";
 
@@ -45,9 +55,16 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
   const run = (from, to) =>
     replicate({ job: "100-2", source: from.name, target: to.name, volumes: [disk] }, lab.parts(from, to));
 
+  async function copy(what, to) {
+    const receiver = lab.n2.machine.host.spawn("zfs", ["receive", to], { stdio: ["pipe", "ignore", "inherit"] });
+    const sender = lab.n1.machine.host.spawn("zfs", ["send", ...what], { stdio: ["ignore", "pipe", "inherit"] });
+    sender.stdout.pipe(receiver.stdin);
+    assert.equal((await once(receiver, "close"))[0], 0);
+  }
+
   before(async () => {
     lab = await TwoNodes.start({ n1: 256 * MIB, n2: 256 * MIB });
-    const [n1, n2] = [lab.n1.machine, lab.n2.machine];
+    const n1 = lab.n1.machine;
     await shell(lab.n1, "mount -t tmpfs tmpfs /var/lib");
     if (underTest.name === "zvol")
       await shell(lab.n1, `zfs create -s -V 16M ${DATASET} && udevadm wait ${diskOf(disk)}`);
@@ -55,10 +72,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     await scribble(lab.n1, disk, { mib: 8 });
     await n1.zfs("snapshot", `${DATASET}@before_upgrade`);
     await n1.zfs("snapshot", `${DATASET}@${BASE}`);
-    const receiver = n2.host.spawn("zfs", ["receive", DATASET], { stdio: ["pipe", "ignore", "inherit"] });
-    const sender = n1.host.spawn("zfs", ["send", `${DATASET}@${BASE}`], { stdio: ["ignore", "pipe", "inherit"] });
-    sender.stdout.pipe(receiver.stdin);
-    assert.equal((await once(receiver, "close"))[0], 0);
+    await copy([`${DATASET}@${BASE}`], DATASET);
     await scribble(lab.n1, disk, { mib: 1, at: 10 });
   });
   after(() => lab?.[Symbol.asyncDispose]());
@@ -138,11 +152,67 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     assert.ok(sent.bytes > MIB && sent.bytes < 2 * MIB, `${sent.bytes} bytes`);
     assert.equal(await checksum(lab.n2, disk), await checksum(lab.n1, disk));
     succeeded(await run(lab.n1, lab.n2));
-    const [[source], [copy]] = [await lab.n1.storage.inspect([disk]), await lab.n2.storage.inspect([disk])];
+    const [[source], [replica]] = [await lab.n1.storage.inspect([disk]), await lab.n2.storage.inspect([disk])];
     const foreign = ({ versions }) => versions.flatMap(({ name, job }) => (job === undefined ? name : []));
     assert.deepEqual(
-      [copy.guest, copy.replicaOf, foreign(copy), foreign(source)],
+      [replica.guest, replica.replicaOf, foreign(replica), foreign(source)],
       ["u100", "100-2", [BASE], ["before_upgrade", BASE]],
     );
+  });
+
+  it("so is the subvolume of a container, with its owners and ACLs on both hosts", async () => {
+    const { n1, n2 } = lab;
+    const ref = volumeRef("disk-0", FIRST_CONTAINER);
+    const [old, dataset] = ["subvol", "vm"].map((prefix) => `tank/guests/${prefix}-${ref.vmid}-disk-0`);
+    const folderOf = (name) => name.replace("tank", "/run/pool");
+    await n1.machine.zfs(
+      "create",
+      "-o",
+      "refquota=16M",
+      ...(IN_KERNEL ? ["-o", "acltype=posixacl", "-o", "xattr=sa"] : []),
+      old,
+    );
+    const acl = IN_KERNEL ? `setfacl -m u:${ROOT + 7}:r etc; setfacl -d -m g:${ROOT + 8}:rx etc` : "true";
+    await shell(
+      n1,
+      `set -e; cd ${folderOf(old)}; tar --acls --xattrs -xf ${await makeArchive(n1.machine.host)}; chown -hR ${ROOT}:${ROOT} .; ${acl}`,
+    );
+    await n1.machine.zfs("snapshot", `${old}@${BASE}`);
+    // Proxmox VE sends the properties along, and its replica is mounted.
+    await copy(["-R", `${old}@${BASE}`], old);
+    await shell(n1, `echo later >${folderOf(old)}/etc/later`);
+    const wanted = await listing(n1.machine.host, folderOf(old));
+    if (IN_KERNEL) assert.match(wanted, /system.posix_acl_default/);
+    for (const node of [n1, n2]) {
+      // ZFS in user space ends its own unmount too late for the rename.
+      if (!IN_KERNEL) await node.machine.zfs("unmount", old);
+      await node.machine.zfs("rename", old, dataset);
+      await shell(node, `mountpoint -q ${folderOf(dataset)} || zfs mount ${dataset}`);
+    }
+
+    const container = (privileged, size = "16Mi") => ({
+      ...guestWith(
+        { vmid: ref.vmid, machine: undefined, container: { privileged }, volumes: [{ ...volume, size }] },
+        { uid: ref.guest, annotations: { "quorate.dev/adopt": ref.guest } },
+      ),
+      status: { nodeName: "n1", vmid: ref.vmid },
+    });
+    await assert.rejects(importDisks(container(IN_KERNEL), parts()), /give it the id map|ZFS in user space/);
+    await assert.rejects(importDisks(container(!IN_KERNEL, "8Mi"), parts()), /raise the size .* to 16Mi/);
+    const running = `mount --move ${folderOf(dataset)} /mnt; echo $$; exec sleep 600 >/dev/null 2>&1`;
+    const pid = await shell(n1, `unshare --mount sh -c '${running}' 2>/dev/null &`);
+    try {
+      await assert.rejects(importDisks(container(!IN_KERNEL), parts()), new RegExp(`is open in process ${pid} of n1`));
+    } finally {
+      await shell(n1, `kill ${pid}; while [ -e /proc/${pid}/ns/mnt ]; do sleep 0.1; done`);
+    }
+    for (const _ of [1, 2]) await importDisks(container(!IN_KERNEL), parts());
+    assert.equal(await listing(n1.machine.host, (await n1.storage.activate(ref, ref.guest)).path), wanted);
+
+    const request = { job: `${ref.vmid}-2`, source: "n1", target: "n2", volumes: [ref] };
+    const [sent] = succeeded(await replicate(request, lab.parts(n1, n2))).volumes;
+    assert.ok(sent.kind === "incremental" && sent.bytes < MIB / 2, `${sent.kind}, ${sent.bytes} bytes`);
+    for (const node of [n1, n2]) assert.equal(await shell(node, `ls -A ${folderOf(dataset)} 2>/dev/null || true`), "");
+    assert.equal(await listing(n2.machine.host, (await n2.storage.activate(ref, ref.guest)).path), wanted);
   });
 });

@@ -43,11 +43,11 @@ export async function importDisks(
         `disks are adopted only on spec.initialNodeName, and the guest is on ${node}; set it back, or delete the Guest and apply it again`,
       );
     await storage.requireGuest(ref, uid);
-    const { sizeBytes, pids } = await storage.examine(ref);
+    const { sizeBytes, pids } = await storage.examine(ref, ref.fileSystem);
     if (pids.length > 0)
       throw new QuorateError(
         "Locked",
-        `${volumeName(ref)} is open in process ${pids.join(", ")} of ${node}; shut down the machine that uses it`,
+        `${volumeName(ref)} is open in process ${pids.slice(0, 5).join(", ")} of ${node}; shut down the guest that uses it`,
       );
     // Backups, clones and moves make their disks as large as the spec says.
     if (sizeBytes > ref.sizeBytes)
@@ -61,6 +61,6 @@ export async function importDisks(
   await drivers.provision(definition, new Set(fromImages));
   // That may have taken hours.
   if (fromImages.length > 0) for (const ref of existing) await requireAdoptable(ref);
-  for (const ref of existing) await storages.of(ref.storage)?.activate(ref, uid);
+  for (const ref of existing) await storages.of(ref.storage)?.activate(ref, uid, ref.fileSystem);
   return volumes.map(({ volume }) => volume);
 }

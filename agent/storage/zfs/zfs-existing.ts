@@ -1,19 +1,28 @@
-/** Disks that other software made. */
+/** Disks and file systems that other software made. */
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { askAboutFile, DISK_FILE, fileSize } from "../disk-file.ts";
 import type { ExistingDisk } from "../driver.ts";
+import { type FileSystem, requireOwners } from "../file-system.ts";
+import type { Properties } from "./zfs-cli.ts";
+import { isFileSystem, requireIdMaps } from "./zfs-file-system.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { requireType } from "./zfs-stream.ts";
 
 /** See `StorageDriver.examine`. */
-export async function examineDisk({ host, zfs, format }: ZfsParts, dataset: string): Promise<ExistingDisk> {
+export async function examineVolume(
+  parts: ZfsParts,
+  dataset: string,
+  fileSystem: FileSystem | undefined,
+): Promise<ExistingDisk> {
+  const { host, zfs, format } = parts;
   const own = await zfs.own(dataset);
   if (own === undefined)
     throw new QuorateError(
       "DataMissing",
-      `there is no dataset ${dataset}; import its pool, or rename the disk to that`,
+      `there is no dataset ${dataset}; import its pool, or rename the volume to that`,
     );
+  if (fileSystem !== undefined) return examineFileSystem(parts, dataset, own, fileSystem);
   requireType(dataset, own, format.type);
   if (format.type === "volume") {
     const [sizeBytes = Number.NaN] = await zfs.numbers(dataset, "volsize");
@@ -27,6 +36,46 @@ export async function examineDisk({ host, zfs, format }: ZfsParts, dataset: stri
       `${dataset} is not mounted, or holds no ${DISK_FILE}; mount it, and give the raw disk that name`,
     );
   return { sizeBytes, pids: await usersOf(host, path) };
+}
+
+async function examineFileSystem(
+  { host, zfs }: ZfsParts,
+  dataset: string,
+  own: Properties,
+  fileSystem: FileSystem,
+): Promise<ExistingDisk> {
+  requireType(dataset, own, "filesystem");
+  await requireIdMaps(zfs, fileSystem);
+  const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
+  const sizeBytes = quota || referenced;
+  const folder = own.get("mountpoint")?.value ?? "";
+  if (own.get("mounted")?.value !== "yes") {
+    // An adoption that was interrupted has come past these checks.
+    if (isFileSystem(own)) return { sizeBytes, pids: [] };
+    throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);
+  }
+  const [child] = [...(await zfs.datasets(dataset, 1))].filter((name) => name !== dataset);
+  if (child !== undefined)
+    throw new QuorateError("UnexpectedChildren", `${child} would not be replicated with ${dataset}; rename it`);
+  await requireOwners(host, folder, fileSystem);
+  return { sizeBytes, pids: await containersOn(host, dataset, folder) };
+}
+
+/**
+ * A container has the dataset at another place than the host has, in mounts of its own. Unmounting it on the host succeeds all the same. Other
+ * users make that fail.
+ */
+async function containersOn(host: Host, dataset: string, folder: string): Promise<number[]> {
+  const search = ["/proc", "-maxdepth", "2", "-path", "/proc/[0-9]*/mounts", "-exec"];
+  const grep = ["grep", "-sHF", "--", `${dataset} /`, "{}", "+"];
+  // Exit status 1: none has it, or a process has ended meanwhile.
+  const { stdout } = await host.run("find", [...search, ...grep], { timeoutMs: 60_000, exitCodes: [0, 1] });
+  const mounts = [...stdout.matchAll(/^\/proc\/(\d+)\/mounts:(\S+) (\S+)/gm)].filter((mount) => mount[2] === dataset);
+  // A service with private mounts has a copy of the host's.
+  const isLikeHost = new Set(
+    mounts.filter((mount) => mount[3] === folder.replaceAll(" ", "\\040")).map(([, pid]) => pid),
+  );
+  return [...new Set(mounts.filter(([, pid]) => !isLikeHost.has(pid)).map(([, pid]) => Number(pid)))];
 }
 
 /** Compares the links in /proc by their text. Following them could hang on another process's dead share. */

@@ -8,6 +8,9 @@ import { type FileSystem, fillFileSystem, MOUNTS } from "../file-system.ts";
 import { asOptions, FILE_SYSTEM_PROPERTY, type Properties, type Settings, type ZfsCli } from "./zfs-cli.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
 
+/** OpenZFS drops ACLs unless it is told to keep them. */
+export const ATTRIBUTES: Settings = { acltype: "posixacl", xattr: "sa" };
+
 const growing = new Turns();
 
 export function isFileSystem(own: Properties | undefined): boolean {
@@ -64,11 +67,7 @@ export async function makeFileSystem(
   options: readonly string[],
 ): Promise<void> {
   requireSize(dataset, sizeBytes);
-  if (fileSystem.idMap !== undefined && !(await zfs.features()).openZfs)
-    throw new QuorateError(
-      "NotSupported",
-      "this host has ZFS in user space, which gives the root of an unprivileged container no rights; install ZFS for its kernel, or use btrfs",
-    );
+  await requireIdMaps(zfs, fileSystem);
   const format = fileSystemFormat(zfs, host);
   const own = async () => (await zfs.own(dataset)) ?? new Map();
   await zfs.change("create", ...asOptions({ ...format.inUse, refquota: String(sizeBytes) }), ...options, dataset);
@@ -81,10 +80,19 @@ export async function makeFileSystem(
   await format.close(dataset, await own());
 }
 
+/** @throws QuorateError NotSupported */
+export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise<void> {
+  if (idMap === undefined || (await zfs.features()).openZfs) return;
+  throw new QuorateError(
+    "NotSupported",
+    "this host has ZFS in user space, which gives the root of an unprivileged container no rights; install ZFS for its kernel, or use btrfs",
+  );
+}
+
 /** Streams and clones carry no properties, and inherited ones change with a rename. So each host sets all of them on the dataset itself. */
 async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<void> {
   const { openZfs } = await zfs.features();
-  const switches = { devices: "off", setuid: "off", exec: "on", ...(openZfs && { acltype: "posixacl", xattr: "sa" }) };
+  const switches = { devices: "off", setuid: "off", exec: "on", snapdir: "hidden", ...(openZfs && ATTRIBUTES) };
   const has = (await zfs.propertiesOnlyOf([dataset], Object.keys(switches))).get(dataset);
   if (has === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
   const local = new Map([...has].filter(([, { local }]) => local));

@@ -21,7 +21,7 @@ import {
   TOOK_OVER_PROPERTY,
   ZfsCli,
 } from "./zfs-cli.ts";
-import { examineDisk } from "./zfs-existing.ts";
+import { examineVolume } from "./zfs-existing.ts";
 import { fileSystemFormat, isFileSystem, makeFileSystem } from "./zfs-file-system.ts";
 import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
@@ -291,8 +291,8 @@ export class ZfsStorage implements StorageDriver {
     });
   }
 
-  examine(id: VolumeId): Promise<ExistingDisk> {
-    return examineDisk(this.#parts, this.#of(id));
+  examine(id: VolumeId, fileSystem?: FileSystem): Promise<ExistingDisk> {
+    return examineVolume(this.#parts, this.#of(id), fileSystem);
   }
 
   async giveTo(id: VolumeId, from: readonly string[], to: string): Promise<boolean> {
