@@ -17,6 +17,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { requireNoRestore } from "../snapshots/index.ts";
 import { changesBetween, type GuestVolume } from "../storage/index.ts";
+import { saveFiles } from "./files.ts";
 import { type BackupParts, isDamaged, phaseOf, progressOf, STATE, withStore, writeStatus } from "./parts.ts";
 import { type Disk, save } from "./save.ts";
 
@@ -75,7 +76,7 @@ export async function upload(parts: BackupParts, backup: Backup, signal: AbortSi
     let message = `it is in BackupStore "${spec.storeName}"`;
     const saved = await withStore(parts, spec.storeName, signal, (restic, store) => {
       if (isDamaged(store)) message += ", which is damaged; it may share the damaged data";
-      return save(restic, {
+      const order = {
         ...source,
         label: { namespace, guest: name, uid, name: metadata.name, policy: spec.policyName, timeMs },
         manifests: manifestsOf(parts, guest),
@@ -83,7 +84,11 @@ export async function upload(parts: BackupParts, backup: Backup, signal: AbortSi
         memory: `${STATE}/last/${namespace}.${spec.guestName}.${spec.storeName}`,
         bytesPerSecond: spec.bandwidth === undefined ? undefined : bytesOf(spec.bandwidth),
         onProgress: progressOf(parts, BACKUPS, backup),
-      });
+      };
+      if (guest.spec.container === undefined) return save(restic, order);
+      const sizes = new Map(backedUpVolumes(guest).map((volume) => [volume.name, bytesOf(volume.size)]));
+      const fileSystems = source.disks.map((each) => ({ ...each, sizeBytes: sizes.get(each.name) ?? 0 }));
+      return saveFiles(restic, { ...order, fileSystems });
     });
     return {
       ...phaseOf(parts, backup, "Completed", { reason: "Completed", message }),

@@ -25,7 +25,7 @@ test("retention leaves alone what is of another guest, policy or release, and ev
   const others = [
     made("db", 9, { uid: "db" }),
     made("hand", 9, { policy: undefined }),
-    made("later", 9, { format: 2 }),
+    made("later", 9, { format: 3 }),
   ];
   assert.deepEqual(removed([made("new", 1), ...others]), []);
   assert.deepEqual(removed([made("new", 1), made("old", 2)], { isDamaged: true }), []);

@@ -1,6 +1,6 @@
 /** Which snapshots of a repository are removed. Pure. */
 import { type Backup, type BackupPolicy, hasEnded, retained } from "../../crds/index.ts";
-import { FORMAT, type StoredBackup } from "./format.ts";
+import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
 /** Another cluster with this namespace may be in the middle of a backup. */
 const ABANDONED_MS = 7 * 86_400_000;
@@ -21,7 +21,7 @@ export interface StoreContent {
 export function expired({ stored, objects, policies, guests, isDamaged, wallMs }: StoreContent): StoredBackup[] {
   const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
   const ended = new Set(objects.filter(hasEnded).map(({ metadata }) => metadata.name));
-  const known = stored.filter(({ format }) => format === FORMAT);
+  const known = stored.filter(({ format }) => format === FORMAT || format === FILES_FORMAT);
   const untouched = isDamaged ? [] : known.filter(({ isRewritten }) => !isRewritten);
   // One from a clock that was ahead would push out all that follow it.
   const good = untouched.filter(

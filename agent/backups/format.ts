@@ -1,9 +1,14 @@
 /** How a backup lies in a restic repository. Every later release must read this; docs/backup-format.md describes it. Pure. */
 import { QuorateError } from "../../lib/errors.ts";
 
+/** Of a guest with disks. */
 export const FORMAT = 1;
+/** Of a guest with file systems. A release that knows only disks must leave it alone. */
+export const FILES_FORMAT = 2;
+export const FILES_FOLDER = "files";
 export const INDEX_FILE = "backup.json";
 export const MANIFESTS_FILE = "manifests.json";
+const NAME = /^[a-z0-9][-a-z0-9]{0,62}$/;
 const MIB = 1024 * 1024;
 /** Each piece of a disk costs an inode and some 50 µs in every run. */
 const MOST_PIECES = 262_144;
@@ -14,6 +19,17 @@ export interface BackupIndex {
   /** The time of the files that this run wrote, in seconds. It is higher than that of every file of its parent. */
   readonly generation: number;
   readonly volumes: readonly VolumeIndex[];
+  /** Only in `FILES_FORMAT`, which has no `volumes`. */
+  readonly fileSystems?: readonly FileSystemIndex[];
+}
+
+export interface FileSystemIndex {
+  readonly name: string;
+  /** Its quota. */
+  readonly sizeBytes: number;
+  readonly usedBytes: number;
+  /** How many names of regular files it has. */
+  readonly files: number;
 }
 
 export interface VolumeIndex {
@@ -55,6 +71,7 @@ export interface Summary {
   readonly files_new?: number;
   readonly files_changed?: number;
   readonly files_unmodified?: number;
+  readonly data_added?: number;
   readonly data_added_packed?: number;
 }
 
@@ -112,12 +129,20 @@ export function parseIndex(text: string, id: string): BackupIndex {
   let index: BackupIndex | undefined;
   try {
     index = JSON.parse(text) as BackupIndex;
-    if (index.format === FORMAT && Number.isInteger(index.generation) && index.volumes.every(isSound)) return index;
+    if (index.format === FILES_FORMAT && index.volumes.length === 0 && index.fileSystems?.every(isSoundFileSystem))
+      return index;
+    if (
+      index.format === FORMAT &&
+      index.fileSystems === undefined &&
+      Number.isInteger(index.generation) &&
+      index.volumes.every(isSound)
+    )
+      return index;
   } catch {
     // Reported below.
   }
   const backup = `backup ${id.slice(0, 8)}`;
-  if ((index?.format ?? 0) > FORMAT)
+  if ((index?.format ?? 0) > FILES_FORMAT)
     throw new QuorateError("NotSupported", `${backup} was made by a later release of Quorate; upgrade to restore it`);
   throw new QuorateError("StoreDamaged", `${INDEX_FILE} of ${backup} is not as Quorate writes it; use another backup`);
 }
@@ -125,7 +150,11 @@ export function parseIndex(text: string, id: string): BackupIndex {
 function isSound({ name, sizeBytes, pieceBytes, pieces }: VolumeIndex): boolean {
   const count = pieces.reduce((sum, [each]) => sum + each, 0);
   const isShaped = pieceBytes % MIB === 0 && pieceBytes <= 1024 * MIB && count === Math.ceil(sizeBytes / pieceBytes);
-  return /^[a-z0-9][-a-z0-9]{0,62}$/.test(name) && isShaped && count <= MOST_PIECES;
+  return NAME.test(name) && isShaped && count <= MOST_PIECES;
+}
+
+function isSoundFileSystem({ name, sizeBytes, usedBytes, files }: FileSystemIndex): boolean {
+  return typeof name === "string" && NAME.test(name) && [sizeBytes, usedBytes, files].every(Number.isSafeInteger);
 }
 
 /** Restic groups snapshots by host, so it has the namespace too. Neither name has a dot. */
@@ -133,10 +162,10 @@ export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">)
   return `${guest}.${namespace}`;
 }
 
-export function tagsOf(label: Label, counts: Counts, diskBytes: number, isLast: boolean): string[] {
+export function tagsOf(label: Label, counts: Counts | { files: number }, diskBytes: number, isLast: boolean): string[] {
   const { namespace, uid, name, policy } = label;
   const values = {
-    format: FORMAT,
+    format: "files" in counts ? FILES_FORMAT : FORMAT,
     namespace,
     uid,
     name,
@@ -152,6 +181,11 @@ export function isAsPlanned({ read, reused }: Counts, summary: Summary = {}): bo
   return (summary.files_new ?? 0) + (summary.files_changed ?? 0) === read && (summary.files_unmodified ?? 0) === reused;
 }
 
+/** Restic goes on after a file that it cannot read, and stores a snapshot without it. */
+export function hasAllFiles(files: number, summary: Summary = {}): boolean {
+  return (summary.files_new ?? 0) + (summary.files_changed ?? 0) + (summary.files_unmodified ?? 0) === files;
+}
+
 /** Undefined for a snapshot that Quorate did not make. */
 export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
   const { id, time, hostname = "", tags = [], summary, original } = snapshot;
@@ -159,7 +193,9 @@ export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
   const [namespace, name, format] = [value("namespace"), value("name"), Number(value("format"))];
   if (!tags.includes("quorate") || namespace === undefined || name === undefined) return undefined;
   const counts = { read: Number(value("read")), reused: Number(value("reused")) };
-  const isWhole = !tags.includes("repaired") && (format > FORMAT || isAsPlanned(counts, summary));
+  const isCounted =
+    format === FILES_FORMAT ? hasAllFiles(Number(value("files")), summary) : isAsPlanned(counts, summary);
+  const isWhole = !tags.includes("repaired") && (format > FILES_FORMAT || isCounted);
   return {
     ...{ id, namespace, name, format, guest: hostname.replace(/\..*/, ""), uid: value("uid") ?? "" },
     policy: value("policy"),

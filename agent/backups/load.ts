@@ -1,5 +1,6 @@
 import { QuorateError } from "../../lib/errors.ts";
 import { pourPieces } from "../host/index.ts";
+import { loadFiles } from "./files.ts";
 import { type BackupIndex, fromRuns, INDEX_FILE, parseIndex, pieceAt, type StoredBackup } from "./format.ts";
 import type { Restic } from "./restic.ts";
 import { freeBytes } from "./save.ts";
@@ -10,7 +11,7 @@ export interface OpenBackup extends StoredBackup {
 
 export interface Target {
   readonly name: string;
-  /** A file or device that is large enough, and has only zeros or pieces of this same backup. */
+  /** A file or device that is large enough, and has only zeros or pieces of this same backup. Of a file system: its `loadedFolder`. */
   readonly path: string;
   /** A folder with room for the volume's data. */
   readonly scratch: string;
@@ -40,11 +41,13 @@ export async function load(
   onProgress: (bytes: number, totalBytes: number) => void = () => {},
 ): Promise<void> {
   const volumes = targets.map((target) => {
+    const fileSystem = index.fileSystems?.find(({ name }) => name === target.name);
+    if (fileSystem !== undefined) return { ...target, fileSystem, pieces: [], bytes: fileSystem.usedBytes };
     const volume = index.volumes.find(({ name }) => name === target.name);
     if (volume === undefined)
       throw new QuorateError("BackupNotFound", `backup ${id.slice(0, 8)} has no volume "${target.name}"`);
     const pieces = [...fromRuns(volume).entries()].flatMap(([i, age]) => (age === 0 ? [] : [pieceAt(volume, i)]));
-    return { ...target, pieces, bytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0) };
+    return { ...target, fileSystem, pieces, bytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0) };
   });
   const total = volumes.reduce((sum, { bytes }) => sum + bytes, 0);
   for (const [scratch, those] of Map.groupBy(volumes, ({ scratch }) => scratch)) {
@@ -56,14 +59,15 @@ export async function load(
       );
   }
   let done = 0;
-  for (const { name, path, scratch, pieces, bytes } of volumes) {
-    await restic.run(
-      ["restore", "--json", "--no-lock", `${id}:/volumes/${name}`, `--target=${scratch}/volumes/${name}`],
-      {
-        onMessage: ({ bytes_restored = 0 }) => onProgress(done + bytes_restored, total),
-      },
-    );
-    await pourPieces(restic.host, { folder: scratch, disk: path, pieces }, restic.signal);
+  for (const { name, path, scratch, fileSystem, pieces, bytes } of volumes) {
+    const onDone = (restored = 0) => onProgress(done + Math.min(restored, bytes), total);
+    if (fileSystem === undefined) {
+      const what = [`${id}:/volumes/${name}`, `--target=${scratch}/volumes/${name}`];
+      await restic.run(["restore", "--json", "--no-lock", ...what], {
+        onMessage: (said) => onDone(said.bytes_restored),
+      });
+      await pourPieces(restic.host, { folder: scratch, disk: path, pieces }, restic.signal);
+    } else await loadFiles(restic, id, { ...fileSystem, scratch }, onDone);
     done += bytes;
   }
 }

@@ -27,16 +27,22 @@ export interface Message extends Summary {
   readonly bytes_restored?: number;
 }
 
-interface Call {
+export interface Call {
+  /** What it keeps of root's, by the names of `setpriv`. */
+  readonly capabilities?: readonly string[];
+  /** Folders that it alone sees at another place, read-only. */
+  readonly mounts?: readonly (readonly [folder: string, at: string])[];
   readonly folder?: string;
   /** Is told each line of JSON, which is not collected then. */
   readonly onMessage?: (message: Message) => void;
 }
 
 /** Without capabilities, root obeys file modes: restic cannot read a placeholder. And it ends with the agent. */
-const CONFINED = ["--bounding-set=-all", "--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
+const CONFINED = ["--inh-caps=-all", "--no-new-privs", "--pdeathsig=TERM", "nice", "-n", "10"];
 /** Gives a command a host name of its own, which no program does in one step. The script is constant, and reads only its arguments. */
 const NAMED = ["--uts", "sh", "-c", 'hostname "$0" && exec "$@"'];
+/** Constant as well. */
+const MOUNTING = ["sh", "-c", 'mount --bind -o ro,nosuid,nodev -- "$0" "$1" && shift && exec "$@"'];
 const FULL = /no space left|quota.*exceeded|exceeds? .*quota|insufficient storage|storage.*full|SSH_FX_NO_SPACE/i;
 const DENIED =
   /access denied|permission denied \(|\(40[13]\)|signature we calculated|access key id|host key verification/i;
@@ -52,7 +58,7 @@ const REMEDIES = {
   StoreUnreachable: "it cannot be reached; check its address, and the network of this node",
   StoreMissing: "there is no repository at its location; bring it back, or recreate the BackupStore to begin a new one",
   StoreLocked: "another restic has locked it; the lock of one that was killed ends within 30 minutes",
-  BackupIncomplete: "the earlier backup does not have all unchanged pieces",
+  BackupIncomplete: "a file cannot be read, or the earlier backup does not have all unchanged pieces",
   StoreDamaged: "the repository has errors; see restic check, and the manual on backups",
   StoreFailed: "restic failed",
 } satisfies Partial<Record<Reason, string>>;
@@ -107,14 +113,27 @@ export class Restic {
     return new QuorateError(reason, `BackupStore "${this.store}": ${REMEDIES[reason]} (${lines.slice(-600)})`);
   }
 
-  async #once(args: readonly string[], { folder = "/", onMessage }: Call) {
+  async #once(args: readonly string[], { folder = "/", capabilities = [], mounts = [], onMessage }: Call) {
     const { host, program, holder, env, signal } = this.#options;
     signal.throwIfAborted();
-    const confined = ["env", "-C", folder, "setpriv", ...CONFINED, program];
-    const child = host.spawn("unshare", [...NAMED, holder, ...confined, ...args, ...this.#options.args], {
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...env, TZ: "UTC", RESTIC_PROGRESS_FPS: "0.5" },
-    });
+    const bounds = `--bounding-set=${["-all", ...capabilities.map((name) => `+${name}`)].join()}`;
+    const confined = ["env", "-C", folder, "setpriv", bounds, ...CONFINED, program];
+    const apart = mounts.length === 0 ? [] : ["--mount", "--propagation=slave"];
+    const mounting = mounts.flatMap((mount) => [...MOUNTING, ...mount]);
+    const child = host.spawn(
+      "unshare",
+      [...apart, ...NAMED, holder, ...mounting, ...confined, ...args, ...this.#options.args],
+      {
+        stdio: ["ignore", "pipe", "pipe"],
+        // Each snapshot is another device. Without that feature, restic would store all folders anew.
+        env: {
+          ...env,
+          TZ: "UTC",
+          RESTIC_PROGRESS_FPS: "0.5",
+          ...(mounts.length > 0 && { RESTIC_FEATURES: "device-id-for-hardlinks" }),
+        },
+      },
+    );
     // On this signal restic removes its lock.
     const stop = () => {
       child.kill("SIGTERM");

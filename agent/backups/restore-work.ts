@@ -15,8 +15,9 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { type GuestDefinition, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { journalFile, readJournal, writeJournal } from "../snapshots/index.ts";
-import { compactTime, openScratch, removeScratch, type StorageDriver } from "../storage/index.ts";
+import { compactTime, openScratch, removeScratch, requireOwners, type StorageDriver } from "../storage/index.ts";
 import { isSameRun, requireOwnDisks } from "./backup-work.ts";
+import { loadedFolder } from "./files.ts";
 import { MANIFESTS_FILE } from "./format.ts";
 import { load, openBackup } from "./load.ts";
 import { type BackupParts, phaseOf, progressOf, STATE, withStore } from "./parts.ts";
@@ -59,7 +60,7 @@ export async function fillFromBackup(parts: BackupParts, guest: Guest, signal: A
   const restore = restores?.items.find(({ metadata }) => metadata.uid === annotations[RESTORE_ANNOTATION]);
   return withDisks(parts, { guest, source, restore, signal }, async (disks) => {
     for (const { ref, storage, image, sizeBytes } of disks)
-      await storage.ensureVolume(ref, { sizeBytes, image, guest: uid });
+      await storage.ensureVolume(ref, { sizeBytes, image, guest: uid, fileSystem: ref.fileSystem });
   });
 }
 
@@ -134,10 +135,10 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
   await storage.replication?.finishBranch(ref);
   // A disk that is lost has nothing to keep.
   if ((await storage.inspect([ref]))[0]?.exists !== true)
-    return void (await storage.ensureVolume(ref, { sizeBytes, image, guest }));
-  const { path } = await storage.activate(ref, guest);
+    return void (await storage.ensureVolume(ref, { sizeBytes, image, guest, fileSystem: ref.fileSystem }));
+  const { path } = await storage.activate(ref, guest, ref.fileSystem);
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: TIMEOUT_MS });
-  await run("chmod", "0600", "--", image);
+  if (ref.fileSystem === undefined) await run("chmod", "0600", "--", image);
   if (storage.branches !== undefined) return storage.branches.replace(ref, image, wallMs);
   await run("ln", "--", path, `${path}.before-${compactTime(wallMs)}`);
   await run("mv", "-T", "--", image, path);
@@ -166,13 +167,19 @@ async function withDisks(
         guest: source.guestName ?? guest.metadata.name,
         namespace,
       });
-      const found = backup.index.volumes.flatMap(({ name, sizeBytes }) => {
+      const { volumes: stored, fileSystems } = backup.index;
+      if ((fileSystems === undefined) !== (guest.spec.container === undefined))
+        throw new QuorateError(
+          "NotSupported",
+          `the backup is of a ${fileSystems === undefined ? "machine" : "container"}, and Guest "${guest.metadata.name}" is none; restore it as a new guest`,
+        );
+      const found = (fileSystems ?? stored).flatMap(({ name, sizeBytes }) => {
         const ref = volumes.find(({ volume }) => volume === name);
         if (ref === undefined) return [];
         const [storage, scratch] = [parts.storages.of(ref.storage), folders.get(ref.storage)];
         if (storage === undefined || scratch === undefined)
           throw new QuorateError("StorageMissing", `storage "${ref.storage}" is not on ${parts.node}`);
-        const image = `${scratch}/${name}.raw`;
+        const image = fileSystems === undefined ? `${scratch}/${name}.raw` : loadedFolder(scratch, name);
         return { name, ref, storage, scratch, image, path: image, sizeBytes: Math.max(sizeBytes, ref.sizeBytes) };
       });
       if (found.length === 0)
@@ -180,9 +187,11 @@ async function withDisks(
           "BackupNotFound",
           `the backup has no volume of Guest "${guest.metadata.name}"; restore it as a new guest`,
         );
-      for (const { path, sizeBytes } of found)
+      for (const { path, sizeBytes } of fileSystems === undefined ? found : [])
         await host.run("truncate", ["-s", String(sizeBytes), "--", path], { timeoutMs: TIMEOUT_MS });
       await load(restic, backup, found, restore && progressOf(parts, RESTORES, restore));
+      for (const { ref, path } of found)
+        if (ref.fileSystem !== undefined) await requireOwners(host, path, ref.fileSystem);
       return { disks: found, timeMs: backup.timeMs };
     });
     await work(disks);

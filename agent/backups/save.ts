@@ -8,7 +8,6 @@ import { type Host, PieceReader, type Placeholder, writePlaceholders } from "../
 import type { ByteRange, Changes } from "../storage/index.ts";
 import {
   type BackupIndex,
-  type Counts,
   FORMAT,
   fromRuns,
   hostOf,
@@ -19,12 +18,13 @@ import {
   parseIndex,
   pieceAt,
   type Shape,
+  type Summary,
   shapeOf,
   tagsOf,
   toRuns,
   type VolumeIndex,
 } from "./format.ts";
-import type { Message, Restic } from "./restic.ts";
+import type { Call, Message, Restic } from "./restic.ts";
 
 export interface Disk {
   readonly name: string;
@@ -158,7 +158,9 @@ async function saveOn(restic: Restic, order: SaveOrder, volumes: Volume[], first
     const counts = { read: staged.files + 2, reused: placeholders.length };
     const shown = staged.bytes + sum(placeholders.map(([, bytes]) => bytes)) || 1;
     const tags = tagsOf(order.label, counts, diskBytes, after === 0);
-    const summary = await snapshot(restic, order, { parent, tags, counts }, (done) =>
+    const args = ["--ignore-inode", parent === undefined ? "--force" : `--parent=${parent.id}`, "volumes"];
+    const isWhole = (counted: Summary) => isAsPlanned(counts, counted);
+    const summary = await snapshot(restic, order, { args, tags, isWhole }, (done) =>
       onProgress?.(readBytes - before + Math.round((before - after) * Math.min(1, done / shown)), readBytes),
     );
     addedBytes += summary.data_added_packed ?? 0;
@@ -204,24 +206,35 @@ function indexOf(volumes: readonly Volume[], generation: number): BackupIndex {
   return { format: FORMAT, generation, volumes: described };
 }
 
-async function writeFiles(host: Host, { folder, manifests }: SaveOrder, index: BackupIndex): Promise<void> {
+export async function writeFiles(
+  host: Host,
+  { folder, manifests }: Pick<SaveOrder, "folder" | "manifests">,
+  index: BackupIndex,
+): Promise<void> {
   const options = { mode: 0o600, untilReset: true };
   await host.writeFileAtomic(`${folder}/${INDEX_FILE}`, `${JSON.stringify(index)}\n`, options);
   await host.writeFileAtomic(`${folder}/${MANIFESTS_FILE}`, `${JSON.stringify(manifests, undefined, 2)}\n`, options);
 }
 
-async function snapshot(
+interface Content {
+  /** Further options, and the folder beside the index. */
+  readonly args: readonly string[];
+  readonly tags: readonly string[];
+  readonly isWhole: (summary: Summary) => boolean;
+  readonly call?: Call;
+}
+
+export async function snapshot(
   restic: Restic,
-  { label, folder, bytesPerSecond }: SaveOrder,
-  { parent, tags, counts }: { parent: Parent | undefined; tags: readonly string[]; counts: Counts },
+  { label, folder, bytesPerSecond }: Pick<SaveOrder, "label" | "folder" | "bytesPerSecond">,
+  { args: more, tags, isWhole, call }: Content,
   onDone: (bytes: number) => void,
 ): Promise<Message & { snapshot_id: string }> {
   const args = [
-    ...["backup", "--json", "--no-scan", "--ignore-inode", `--host=${hostOf(label)}`, `--tag=${tags.join()}`],
+    ...["backup", "--json", "--no-scan", `--host=${hostOf(label)}`, `--tag=${tags.join()}`],
     `--time=${new Date(label.timeMs).toISOString().slice(0, 19).replace("T", " ")}`,
-    parent === undefined ? "--force" : `--parent=${parent.id}`,
     ...(bytesPerSecond === undefined ? [] : [`--limit-upload=${Math.ceil(bytesPerSecond / 1024)}`]),
-    ...[INDEX_FILE, MANIFESTS_FILE, "volumes"],
+    ...[...more, INDEX_FILE, MANIFESTS_FILE],
   ];
   let summary: Message = {};
   const onMessage = (message: Message) => {
@@ -229,9 +242,9 @@ async function snapshot(
     else if (message.bytes_done !== undefined) onDone(message.bytes_done);
   };
   try {
-    await restic.run(args, { folder, onMessage });
+    await restic.run(args, { ...call, folder, onMessage });
     const { snapshot_id } = summary;
-    if (snapshot_id !== undefined && isAsPlanned(counts, summary)) return { ...summary, snapshot_id };
+    if (snapshot_id !== undefined && isWhole(summary)) return { ...summary, snapshot_id };
     throw new QuorateError("BackupIncomplete", `BackupStore "${restic.store}": restic stored other files than planned`);
   } catch (error) {
     // Quorate would not list it, but a person with restic alone could trust its tag.

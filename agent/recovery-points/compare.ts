@@ -1,15 +1,18 @@
 import type { DiskDifference } from "../../crds/index.ts";
 import { BLOCK_BYTES, differingBlocks, type Host } from "../host/index.ts";
+import { differingBytes } from "../storage/index.ts";
 
 /** As many as the status holds. */
 const RANGES = 100;
 
-/** What differs between two disks of the host. Takes as long as reading both. */
+/** What differs between two disks or file systems of the host. Takes as long as reading both. */
 export async function compare(
   host: Host,
   paths: readonly [string, string],
   signal: AbortSignal,
 ): Promise<DiskDifference> {
+  const { stdout: type } = await host.run("stat", ["-c", "%F", "--", paths[0]], { timeoutMs: 30_000 });
+  if (type.trim() === "directory") return { bytes: await differingBytes(host, ...paths, signal), ranges: [] };
   const difference: DiskDifference = { bytes: 0, ranges: [] };
   for await (const offset of differingBlocks(host, paths, signal)) {
     difference.bytes += BLOCK_BYTES;

@@ -165,10 +165,16 @@ export class GuestSources {
         const [from, image] = [set.volumes.find(({ volume }) => volume === ref.volume), paths.get(ref.volume)];
         if (from === undefined || image === undefined) continue;
         const storage = this.#storage(ref);
+        const [state] = await this.#storage(from).inspect([from]);
+        if ((state?.isFileSystem === true) !== (ref.fileSystem !== undefined))
+          throw new QuorateError(
+            "NotSupported",
+            `spec.source is of a ${state?.isFileSystem ? "container" : "machine"}, and Guest "${name}" is none; correct one of them`,
+          );
         const block = image.startsWith("/dev/") ? ZVOL_BLOCK_BYTES : 1;
         const sizeBytes = Math.ceil(ref.sizeBytes / block) * block;
         if (fill.isTemporary && from.storage === ref.storage) await storage.snapshots?.link(ref, uid, from, set.name);
-        else await storage.ensureVolume(ref, { sizeBytes, image, guest: uid });
+        else await storage.ensureVolume(ref, { sizeBytes, image, guest: uid, fileSystem: ref.fileSystem });
       }
     } finally {
       await sets.close(fill.from, userOf(fill));

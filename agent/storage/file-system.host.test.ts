@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../lib/clock.ts";
+import { compare } from "../recovery-points/compare.ts";
 import { replicate, SourceTurns } from "../replication/index.ts";
 import { FIRST_CONTAINER, shell, succeeded, type TestNode, TwoNodes, volumeRef } from "../replication/testing/index.ts";
 import { ConsistentSets } from "../snapshots/index.ts";
@@ -205,6 +206,8 @@ describe("a replicated file system", anyStorage, () => {
     const [branch = assert.fail()] = await branches.list();
     const open = await branches.open(branch.name);
     assert.equal(await list(lab.n1, open.path), lost);
+    const paths = [open.path, open.basePath ?? assert.fail()] as const;
+    assert.deepEqual(await compare(lab.n1.machine.host, paths, signal), { bytes: "lost\n".length, ranges: [] });
     await branches.replace(volume, open.path, Date.now() + 5000);
     await branches.close(branch.name);
     assert.equal(await list(lab.n1, await start(lab.n1, volume, 64 * MIB)), lost);

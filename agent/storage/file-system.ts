@@ -15,6 +15,9 @@ export interface FileSystem {
 /** Only root can enter it. It is not below a folder that anybody would remove with its content. */
 export const MOUNTS = "/run/quorate-volumes";
 
+/** For rsync. By checksum, because a file may change and keep its size and time. */
+const EXACTLY = ["-aHAXSx", "--numeric-ids", "--checksum", "--modify-window=-1"];
+
 /**
  * Fills an empty file system, and returns when that is on the disk.
  * @param image a tar archive with the owners that the container sees, or a folder with those that the host sees
@@ -63,8 +66,13 @@ export async function copyDifferences(host: Host, source: string, folder: string
     host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...(signal && { signal }) });
   // rsync makes hard links, but does not part files that have become one.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
-  // By checksum, because a file may change and keep its size and time.
-  const how = ["-aHAXSx", "--numeric-ids", "--checksum", "--delete-before", "--modify-window=-1"];
-  await run("rsync", ...how, "--", `${source}/`, `${folder}/`);
+  await run("rsync", ...EXACTLY, "--delete-before", "--", `${source}/`, `${folder}/`);
   await run("sync", "--file-system", "--", folder);
+}
+
+/** The size of the files in a folder that another lacks, or has with other content. Takes as long as reading both. */
+export async function differingBytes(host: Host, folder: string, base: string, signal: AbortSignal): Promise<number> {
+  const args = [...EXACTLY, "--dry-run", "--stats", "--no-human-readable", "--", `${folder}/`, `${base}/`];
+  const { stdout } = await host.run("rsync", args, { timeoutMs: 24 * COPY_TIMEOUT_MS, signal });
+  return Number(/^Total transferred file size: (\d+)/m.exec(stdout)?.[1] ?? 0);
 }

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/index.ts";
 import { asOptions, ZfsCli } from "./zfs-cli.ts";
+import { ATTRIBUTES } from "./zfs-file-system.ts";
 import { ZfsKeys } from "./zfs-keys.ts";
 
 /** A dataset for temporary files, encrypted like the storage's volumes. */
@@ -9,7 +10,8 @@ export function zfsScratch(host: Host, parent: string, name: string, keyFile: st
   return {
     async make(mountpoint: string): Promise<void> {
       const keys = await new ZfsKeys(zfs, keyFile).ofNewVolume(parent);
-      await zfs.change("create", ...asOptions({ ...keys, mountpoint }), dataset);
+      const attributes = (await zfs.features()).openZfs && ATTRIBUTES;
+      await zfs.change("create", ...asOptions({ ...keys, ...attributes, mountpoint }), dataset);
     },
     async remove(): Promise<void> {
       if ((await zfs.datasets(parent, 1)).has(dataset)) await zfs.change("destroy", "-r", dataset);

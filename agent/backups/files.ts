@@ -1,0 +1,89 @@
+/** Backs up the file systems of a container, and gets them back. Restic sees their files, so one can be fetched without the rest. */
+import { QuorateError } from "../../lib/errors.ts";
+import type { Host } from "../host/index.ts";
+import { type BackupIndex, FILES_FOLDER, FILES_FORMAT, type FileSystemIndex, hasAllFiles, tagsOf } from "./format.ts";
+import type { Restic } from "./restic.ts";
+import { type Saved, type SaveOrder, snapshot, writeFiles } from "./save.ts";
+
+export interface FilesOrder extends Omit<SaveOrder, "disks" | "memory"> {
+  /** `path` is the top folder of a snapshot. */
+  readonly fileSystems: readonly { readonly name: string; readonly path: string; readonly sizeBytes: number }[];
+}
+
+const TIMEOUT_MS = 3_600_000;
+/** What it takes to give files their owners, modes and capabilities, and to make devices. */
+const TO_RESTORE = ["chown", "dac_override", "fowner", "fsetid", "setfcap", "mknod"];
+
+/** Restic reads only the files whose inode, size or times differ from those in the guest's last backup. */
+export async function saveFiles(restic: Restic, order: FilesOrder): Promise<Saved> {
+  const { host } = restic;
+  const { folder, label, onProgress } = order;
+  const clear = () => host.run("rm", ["-rf", "--one-file-system", "--", folder], { timeoutMs: TIMEOUT_MS });
+  await clear();
+  try {
+    const fileSystems: FileSystemIndex[] = [];
+    const mounts = order.fileSystems.map(({ name, path }) => [path, `${folder}/${FILES_FOLDER}/${name}`] as const);
+    for (const [, mountpoint] of mounts) await host.folders.make(mountpoint, 0o700);
+    for (const { name, path, sizeBytes } of order.fileSystems)
+      fileSystems.push({ name, sizeBytes, ...(await measure(host, path, restic.signal)) });
+    const index: BackupIndex = { format: FILES_FORMAT, generation: 0, volumes: [], fileSystems };
+    await writeFiles(host, order, index);
+    const sum = (key: "sizeBytes" | "usedBytes" | "files") => fileSystems.reduce((all, each) => all + each[key], 0);
+    const [files, usedBytes, diskBytes] = [sum("files") + 2, sum("usedBytes"), sum("sizeBytes")];
+    const summary = await snapshot(
+      restic,
+      order,
+      {
+        args: ["--group-by=host", FILES_FOLDER],
+        tags: tagsOf(label, { files }, diskBytes, true),
+        isWhole: (counted) => hasAllFiles(files, counted),
+        call: { mounts, capabilities: ["dac_read_search"] },
+      },
+      (done) => onProgress?.(Math.min(done, usedBytes), usedBytes),
+    );
+    const { snapshot_id: id, data_added: readBytes = 0, data_added_packed: addedBytes = 0 } = summary;
+    return { id, diskBytes, readBytes, addedBytes };
+  } finally {
+    await clear();
+  }
+}
+
+/** A file with several names counts once for each, and its room once in all. */
+async function measure(host: Host, folder: string, signal: AbortSignal) {
+  const options = { timeoutMs: TIMEOUT_MS, maxOutput: 2 ** 28, signal };
+  const { stdout } = await host.run("find", [folder, "-type", "f", "-printf", "%b %n\\n"], options);
+  let [files, bytes] = [0, 0];
+  for (const [, blocks, names] of stdout.matchAll(/(\d+) (\d+)/g)) {
+    files++;
+    bytes += (512 * Number(blocks)) / Math.max(1, Number(names));
+  }
+  return { files, usedBytes: Math.round(bytes) };
+}
+
+/** Where `loadFiles` puts the top of a file system. */
+export function loadedFolder(scratch: string, name: string): string {
+  return `${scratch}/${FILES_FOLDER}/${name}`;
+}
+
+/** @param scratch only root may enter it: the files may be devices or setuid programs */
+export async function loadFiles(
+  restic: Restic,
+  id: string,
+  { name, files, scratch }: FileSystemIndex & { readonly scratch: string },
+  onDone: (bytes: number) => void,
+): Promise<void> {
+  // From the folder above, so that the top gets its owner and ACLs too.
+  const what = [`${id}:/${FILES_FOLDER}`, `--include=/${name}`, `--target=${scratch}/${FILES_FOLDER}`];
+  await restic.run(["restore", "--json", "--no-lock", "--sparse", ...what], {
+    capabilities: TO_RESTORE,
+    onMessage: ({ bytes_restored = 0 }) => onDone(bytes_restored),
+  });
+  const [{ host }, folder] = [restic, loadedFolder(scratch, name)];
+  // A link would lead whoever copies the folder to files of the host.
+  const isFolder = (await host.folders.linkTarget(folder)) === undefined && (await host.folders.isThere(`${folder}/.`));
+  if (isFolder && (await measure(host, folder, restic.signal)).files === files) return;
+  throw new QuorateError(
+    "StoreDamaged",
+    `backup ${id.slice(0, 8)} lacks files of volume "${name}"; use another backup`,
+  );
+}
