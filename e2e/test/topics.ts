@@ -39,7 +39,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
 
 const FEW_RUNS = replication("run", "removal", "guest-mark");
 const ADOPTION = ["agent/adoption/adoption.host.test.ts"];
-const FILE_SYSTEMS = ["agent/storage/file-system.host.test.ts"];
+const FILE_SYSTEMS = ["agent/storage/file-system.host.test.ts", "agent/backups/files.host.test.ts"];
 const MANY_RUNS = replication("cases", "copies", "killed");
 
 export const TOPICS: Readonly<Record<string, Topic>> = {
@@ -117,7 +117,11 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "the volumes of containers on ZFS in user space: archives, quotas, copies, restores and backups",
     only: FILE_SYSTEMS,
   },
-  "file-systems-btrfs": { about: "the same on btrfs", only: FILE_SYSTEMS, env: { QUORATE_STORAGE: "btrfs" } },
+  "file-systems-btrfs": {
+    about: "the same on btrfs",
+    only: [...FILE_SYSTEMS, "agent/storage/btrfs/btrfs-confined.host.test.ts"],
+    env: { QUORATE_STORAGE: "btrfs" },
+  },
   "zvol-adoption": {
     about: "the same with zvols, on ZFS in the kernel",
     only: ADOPTION,
