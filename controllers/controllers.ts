@@ -11,6 +11,7 @@ import { guestsController, templatesController } from "./guests/index.ts";
 import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
+import { mirrorsController, showMirrors } from "./mirrors/index.ts";
 import { policyController, showPolicies } from "./policies/index.ts";
 import { qdeviceController } from "./qdevice/index.ts";
 import { replicationController, showCopies } from "./replication/index.ts";
@@ -51,6 +52,7 @@ export type ControllerName =
   | "storages"
   | "resilience"
   | "backups"
+  | "mirrors"
   | "console"
   | "drain"
   | "snapshots"
@@ -66,6 +68,7 @@ const ALL: readonly ControllerName[] = [
   "storages",
   "resilience",
   "backups",
+  "mirrors",
   "console",
   "drain",
   "snapshots",
@@ -125,6 +128,7 @@ export class Controllers {
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),
       ...(only.includes("backups") ? [runController(backupsController(), parts)] : []),
+      ...(only.includes("mirrors") ? [runController(mirrorsController(client), parts)] : []),
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
       ...(only.includes("snapshots")
         ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
@@ -143,6 +147,7 @@ export class Controllers {
     const hideBackups = showBackups(this.#caches);
     const hidePolicies = showPolicies(this.#caches);
     const hideDrills = showDrills(() => this.#caches.failoverTests.list());
+    const hideMirrors = showMirrors({ clock, caches: this.#caches });
     try {
       await (only.includes("ha") ? this.#crm.lead(leadership) : aborted(signal));
     } finally {
@@ -150,6 +155,7 @@ export class Controllers {
       hideBackups();
       hidePolicies();
       hideDrills();
+      hideMirrors();
       await Promise.all(running.map((each) => each.stop()));
     }
   }

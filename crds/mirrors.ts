@@ -19,6 +19,20 @@ export const MIRROR_ANNOTATION = "quorate.dev/mirror";
 /** Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is `status.contactRequest`, so that it counts once. */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 
+/** Annotation of a promoted Guest: the instance id that cloud-init knew it by at its first site. With another, it would replace its host keys. */
+export const INSTANCE_ID_ANNOTATION = "quorate.dev/instance-id";
+
+/** Not metadata.uid, which a restore changes. */
+export function instanceIdOf({ metadata: { namespace, name, annotations }, status }: Guest): string {
+  return annotations?.[INSTANCE_ID_ANNOTATION] ?? `${namespace}.${name}.${status?.vmid}`;
+}
+
+/** The hardware address of a network that names none. @param guest `<namespace>.<name>` */
+export function macAddressFor(guest: string, vmid: number, network: string, sha256: (text: string) => string): string {
+  const digest = sha256(`${guest}/${vmid}/${network}`);
+  return `52:54:00:${digest.slice(0, 2)}:${digest.slice(2, 4)}:${digest.slice(4, 6)}`;
+}
+
 /** What one site tells the other about a guest. The hearing agent writes it to `status.peer`. */
 export type Statement = Omit<PeerStatement, "answers" | "heardTime">;
 
@@ -29,6 +43,8 @@ export interface MirroredDefinition {
   /** The volumes that are sent, with their storages at the primary. */
   readonly volumes: readonly MirroredVolume[];
   readonly hardware?: GuestHardware;
+  /** For cloud-init. */
+  readonly instanceId?: string;
   readonly ha?: HAResourceSpec;
   /** Whether a Promotion starts it. */
   readonly isStarted: boolean;
@@ -40,9 +56,12 @@ export interface MirroredDefinition {
  */
 export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Statement | undefined {
   const { role, phase, epoch = 0, request, sent, mirrorName, settings, definition, nodes = [] } = mirror.status ?? {};
-  const { refusal, dataTime, nodeNames: [nodeName] = [] } = mirror.status ?? {};
+  const { refusal, dataTime, handover, nodeNames: [nodeName] = [] } = mirror.status ?? {};
   if (nodes.some((node) => (node.epoch ?? 0) > epoch)) return undefined;
   const running = guest !== undefined && isGuestOf(mirror, guest) && guest.status?.state === "Running";
+  // A standby names only the last run of its handover: the peer waits for that snapshot.
+  const isOfThisRole =
+    role === "Primary" ? sent?.epoch === epoch : handover !== undefined && sent?.handover === handover;
   return {
     epoch,
     running,
@@ -52,7 +71,7 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
     ...(nodeName && { nodeName }),
     ...(refusal && { refusal }),
     ...(dataTime && { dataTime }),
-    ...(sent && { snapshotName: sent.snapshotName }),
+    ...(sent && isOfThisRole && { snapshotName: sent.snapshotName }),
     ...(mirrorName && { mirrorName }),
     ...(settings && { settings }),
     ...(definition && { definition }),

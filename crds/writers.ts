@@ -5,7 +5,7 @@
 
 import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./backups.ts";
 import { REQUEST_ANNOTATION } from "./lifecycle.ts";
-import { MIRROR_ANNOTATION } from "./mirrors.ts";
+import { INSTANCE_ID_ANNOTATION, MIRROR_ANNOTATION } from "./mirrors.ts";
 import {
   HOST_OFF_ANNOTATION,
   POLICY_LABEL,
@@ -350,6 +350,7 @@ export const WRITERS: readonly Writer[] = [
       "spec",
       "metadata.labels",
       annotation(PROVISIONED_ANNOTATION),
+      annotation(INSTANCE_ID_ANNOTATION),
       annotation(REQUEST_ANNOTATION),
       ...status("nodeName", "vmid", "adoptedFrom", "lastNodeName", "volumes", "run", "hardware"),
     ],

@@ -61,6 +61,7 @@ const REASONS = {
     "MigrationFailed",
     "MountpointNotInherited",
     "NameTaken",
+    "NotAccepted",
     "NoCluster",
     "NoCommonBase",
     "NoConsentNeeded",

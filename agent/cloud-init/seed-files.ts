@@ -1,5 +1,5 @@
 /** The files of a NoCloud seed. They are written as JSON, which is YAML too and keeps users' text from becoming structure. Pure. */
-import type { Guest, GuestNetwork } from "../../crds/index.ts";
+import { type Guest, type GuestNetwork, instanceIdOf } from "../../crds/index.ts";
 import { macAddressOf, StartRefused, vmidOf } from "../guests/index.ts";
 
 /** The seed is a floppy of 1.44 MB. */
@@ -17,9 +17,9 @@ export function seedFiles(guest: Guest, namespace: string, inputs: SeedInputs): 
   const { name } = guest.metadata;
   const vmid = vmidOf(guest);
   const fields = Buffer.from(`#cloud-config\n${json(cloudConfig(guest, inputs.password))}`);
-  // Not metadata.uid, which a restore changes: cloud-init would take the machine for a new one, and replace its host keys.
+  const instanceId = instanceIdOf({ ...guest, metadata: { ...guest.metadata, namespace } });
   const files = new Map<string, Buffer>([
-    ["meta-data", Buffer.from(json({ "instance-id": `${namespace}.${name}.${vmid}`, "local-hostname": name }))],
+    ["meta-data", Buffer.from(json({ "instance-id": instanceId, "local-hostname": name }))],
     ["user-data", inputs.userData === undefined ? fields : cleaned(inputs.userData)],
   ]);
   // cloud-init merges the two itself, whatever format the user data have, and lets these win.

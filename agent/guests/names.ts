@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { macAddressFor } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
 /** Which guest: its namespace is its cluster. Neither part holds a dot. */
@@ -48,10 +49,7 @@ export function imageFile(name: string): string {
 
 /** A hardware address that stays the same wherever the guest runs. */
 export function macAddressOf(key: GuestKey, vmid: number, network: string): string {
-  const digest = createHash("sha256")
-    .update(`${guestId(key)}/${vmid}/${network}`)
-    .digest("hex");
-  return `52:54:00:${digest.slice(0, 2)}:${digest.slice(2, 4)}:${digest.slice(4, 6)}`;
+  return macAddressFor(guestId(key), vmid, network, (text) => createHash("sha256").update(text).digest("hex"));
 }
 
 /** The host's end of a network interface: at most 15 characters, unique on the host. */

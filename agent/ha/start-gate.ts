@@ -1,4 +1,16 @@
-import { formatBeat, GUESTS, type Guest, HA_RESOURCES, isAgentOf } from "../../crds/index.ts";
+import {
+  CLUSTERS,
+  formatBeat,
+  GUEST_MIRRORS,
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  isAdopted,
+  isAgentOf,
+  MIRROR_ANNOTATION,
+  startHold,
+  theCluster,
+} from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -78,12 +90,7 @@ export class StartGate {
       readNodeLeases(client, namespace),
       client.get(GUESTS, key),
       client.get(HA_RESOURCES, key),
-    ]).catch((error: unknown) => {
-      const { message } = classify(error);
-      throw new StartRefused("PresentUnknown", `Guest "${guest}": its present state can't be read: ${message}`, {
-        cause: error,
-      });
-    });
+    ]).catch(unreadable(guest));
     if (!lease.isHeld)
       throw new StartRefused(
         "LeaseNotHeld",
@@ -104,8 +111,33 @@ export class StartGate {
       resource: inForce && { state, node: place, command: asked?.uid ?? "", onBoot },
     });
     if (!verdict.allowed) throw new StartRefused(verdict.reason, verdict.message);
+    if (object?.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined) await this.#askMirror(object, leases);
     return object as Guest;
   }
+
+  /** @throws StartRefused unless this site is the guest's primary, and has not been off since it knew that */
+  async #askMirror(guest: Guest, leases: readonly LeaseFact[]): Promise<void> {
+    const { client, namespace, lease } = this.#options;
+    const { name } = guest.metadata;
+    const [mirror, clusters] = await Promise.all([
+      client.get(GUEST_MIRRORS, { namespace, name }),
+      client.list(CLUSTERS, { namespace }),
+    ]).catch(unreadable(name));
+    // The Lease of a host that is off still names its last boot.
+    const renewed = leases.flatMap(({ node, beat }) =>
+      beat === undefined || (this.#began?.beats.get(node) ?? formatBeat(beat)) === formatBeat(beat) ? [] : beat.bootId,
+    );
+    const cluster = theCluster(clusters.items.filter(isAdopted), undefined);
+    const hold = startHold(guest, mirror, cluster, [lease.own.bootId, ...renewed]);
+    if (hold !== undefined) throw new StartRefused(hold.reason, hold.message);
+  }
+}
+
+function unreadable(guest: string): (error: unknown) => never {
+  return (error) => {
+    const message = `Guest "${guest}": its present state can't be read: ${classify(error).message}`;
+    throw new StartRefused("PresentUnknown", message, { cause: error });
+  };
 }
 
 function factOf({ metadata, status }: Guest): GuestFact {

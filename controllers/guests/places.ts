@@ -1,5 +1,5 @@
 /** What becomes of the guests that have no node: one is given to them, or is not, with the reason. Pure. */
-import { awaitsTemplate, byAge, type Guest, STORE_WENT_BACK } from "../../crds/index.ts";
+import { awaitsTemplate, byAge, type Guest, isGuestOf, STORE_WENT_BACK } from "../../crds/index.ts";
 import type { Given, NotPlaced } from "../binding.ts";
 import { importObstacle } from "./imported.ts";
 import { type Neighbourhood, Places } from "./placement.ts";
@@ -46,6 +46,11 @@ function decide(guest: Guest, around: Neighbourhood & Witnesses, places: Places)
   const holder = around.guests.find((other) => other !== guest && vmid !== undefined && other.status?.vmid === vmid);
   if (holder !== undefined && guest.status?.vmid === undefined) {
     const message = `Guest "${holder.metadata.name}" has vmid ${vmid}, which spec.vmid asks for; choose another one, or remove the field`;
+    return { reason: "VmidTaken", message };
+  }
+  const standby = around.guestMirrors?.find((record) => vmid !== undefined && record.status?.vmid === vmid);
+  if (standby !== undefined && !isGuestOf(standby, guest) && standby.status?.role === "Standby") {
+    const message = `the copy of GuestMirror "${standby.metadata.name}" has vmid ${vmid}, which spec.vmid asks for; choose another one, or remove the field`;
     return { reason: "VmidTaken", message };
   }
   const whereabouts = whereaboutsOf(guest, around);

@@ -105,6 +105,7 @@ export class Crm {
       caches.jobs,
       caches.inventories,
       caches.migrations,
+      caches.guestMirrors,
       caches.configMaps,
     ])
       cache.subscribe(changed);
@@ -269,6 +270,7 @@ export class Crm {
       jobs: caches.jobs.list(namespace),
       inventories: caches.inventories.list(namespace),
       migrations: caches.migrations.list(namespace),
+      guestMirrors: caches.guestMirrors.list(namespace),
       leases: caches.leases.list(namespace),
     };
   }

@@ -3,6 +3,7 @@ import {
   type ClusterNode,
   type DiskInventory,
   type Guest,
+  type GuestMirror,
   type HAGroup,
   type HAResource,
   type HARule,
@@ -23,6 +24,7 @@ export interface ClusterObjects {
   readonly jobs: readonly ReplicationJob[];
   readonly inventories: readonly DiskInventory[];
   readonly migrations: readonly Migration[];
+  readonly guestMirrors?: readonly GuestMirror[];
   readonly leases: readonly Lease[];
 }
 

@@ -8,7 +8,9 @@ import {
   type HAResource,
   isCordoned,
   isLeaving,
+  isOnDemand,
   MODE_ANNOTATION,
+  mustStop,
   nobodyStays,
   parseRequest,
   resolveGroup,
@@ -177,6 +179,7 @@ function guestViews(
   const incomplete = new Set(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );
+  const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const views: Record<string, GuestView> = {};
   for (const resource of resourcesOf(objects)) {
     const name = resource.metadata.name;
@@ -196,9 +199,18 @@ function guestViews(
       ...moves.ofGuest(guest, runsOn),
       ...(load === undefined ? {} : { measured: load }),
     };
-    views[name] = runsOn === undefined ? view : { ...view, runsOn };
+    const whole = runsOn === undefined ? view : { ...view, runsOn };
+    views[name] = mustStop(mirrors.get(name), guest) ? stoppedByMirror(whole, resource) : whole;
   }
   return views;
+}
+
+/** This site is not the guest's active primary. A request to start waits until it is. */
+function stoppedByMirror({ request: _, ...view }: GuestView, { status }: AnyResource): GuestView {
+  if (view.withoutHa === undefined) return view.requested === "Started" ? { ...view, requested: "Stopped" } : view;
+  // One that was started with its host or by hand gets a command only when its record has followed.
+  const isUnnoticed = isOnDemand(view.withoutHa) && view.running && (status?.state ?? "Stopped") === "Stopped";
+  return isUnnoticed ? view : { ...view, withoutHa: "Halted", requested: "Stopped" };
 }
 
 function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> {

@@ -4,4 +4,5 @@ export { parseSchedule } from "./calendar-grammar.ts";
 export { replicationController } from "./controller.ts";
 export { dueAfter } from "./due.ts";
 export { readSchedule, storageProblem, targetOf } from "./jobs.ts";
+export { lateFrom } from "./lateness.ts";
 export { showCopies } from "./metrics.ts";

@@ -4,11 +4,13 @@ import {
   BACKUP_STORES,
   BACKUPS,
   CLUSTER_NODES,
+  CLUSTER_PEERS,
   CLUSTERS,
   COROSYNC_CONFIG,
   DISK_INVENTORIES,
   FAILOVER_TESTS,
   GUEST_IMAGES,
+  GUEST_MIRRORS,
   GUEST_SNAPSHOTS,
   GUEST_TEMPLATES,
   GUESTS,
@@ -17,6 +19,8 @@ import {
   HA_RESOURCES,
   HA_RULES,
   MIGRATIONS,
+  MIRRORS,
+  PROMOTIONS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
   RESTORES,
@@ -68,6 +72,10 @@ export class ClusterCaches {
   readonly guestSnapshots;
   readonly snapshotPolicies;
   readonly failoverTests;
+  readonly peers;
+  readonly mirrors;
+  readonly guestMirrors;
+  readonly promotions;
   /** The published corosync configurations. No other ConfigMaps. */
   readonly configMaps;
   readonly leases;
@@ -103,6 +111,10 @@ export class ClusterCaches {
     this.leases = cache(LEASES);
     this.namespaces = cache(NAMESPACES);
     this.requests = cache(CERTIFICATE_SIGNING_REQUESTS, { fieldSelector: `spec.signerName=${AGENT_SIGNER}` });
+    this.peers = cache(CLUSTER_PEERS);
+    this.mirrors = cache(MIRRORS);
+    this.guestMirrors = cache(GUEST_MIRRORS);
+    this.promotions = cache(PROMOTIONS);
     this.#every = Object.values(this).filter((each) => each instanceof WatchCache);
   }
 

@@ -4,11 +4,13 @@ import {
   type BackupStore,
   type Cluster,
   type ClusterNode,
+  type ClusterPeer,
   COROSYNC_CONFIG,
   type DiskInventory,
   type FailoverTest,
   type Guest,
   type GuestImage,
+  type GuestMirror,
   type GuestSnapshot,
   type GuestTemplate,
   type HAGroup,
@@ -16,6 +18,8 @@ import {
   type HAResource,
   type HARule,
   type Migration,
+  type Mirror,
+  type Promotion,
   type ReplicationJob,
   type ReplicationPolicy,
   type Restore,
@@ -50,6 +54,10 @@ export interface Snapshot {
   readonly guestSnapshots: readonly GuestSnapshot[];
   readonly snapshotPolicies: readonly SnapshotPolicy[];
   readonly failoverTests: readonly FailoverTest[];
+  readonly peers: readonly ClusterPeer[];
+  readonly mirrors: readonly Mirror[];
+  readonly guestMirrors: readonly GuestMirror[];
+  readonly promotions: readonly Promotion[];
   readonly leases: readonly Lease[];
   /** What the Leases say of the agent of each node, on the clock of this process. */
   readonly agents: () => ReadonlyMap<string, AgentReport>;
@@ -89,6 +97,10 @@ export function snapshotOf(caches: ClusterCaches, ages: LeaseAges, namespace: st
     guestSnapshots: caches.guestSnapshots.list(namespace),
     snapshotPolicies: caches.snapshotPolicies.list(namespace),
     failoverTests: caches.failoverTests.list(namespace),
+    peers: caches.peers.list(namespace),
+    mirrors: caches.mirrors.list(namespace),
+    guestMirrors: caches.guestMirrors.list(namespace),
+    promotions: caches.promotions.list(namespace),
     leases: caches.leases.list(namespace),
     config: caches.configMaps.get(`${namespace}/${COROSYNC_CONFIG}`),
     request: caches.requests.get(namespace),

@@ -1,0 +1,147 @@
+/** What a GuestMirror tells people. Pure. */
+import {
+  type Finding,
+  findCondition,
+  type GuestMirror,
+  isCleared,
+  type ReplicationJob,
+  waitsForPeer,
+} from "../../crds/index.ts";
+import { dueAfter, lateFrom } from "../replication/index.ts";
+import { isUnselected } from "./record.ts";
+import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
+import { isTie } from "./step.ts";
+
+type Why = readonly [reason: string, message: string];
+
+/** @param record with its next status @param was as it is stored */
+export function findingsOf(site: Site, record: GuestMirror, was: GuestMirror): Finding[] {
+  const late = (lateMs(record) ?? Infinity) <= site.wallMs;
+  const { dataTime, role } = record.status ?? {};
+  const stale: Why | undefined =
+    dataTime === undefined
+      ? ["NoCopy", "the first copy is not complete yet"]
+      : late
+        ? ["Stale", `the copy is of ${dataTime}, which is older than the schedule allows`]
+        : undefined;
+  const problem = roleProblem(site, record) ?? changeOfRoles(site, record) ?? transferProblem(site, record) ?? stale;
+  const well: Why = role === "Primary" ? ["Mirrored", "the peer has a copy"] : ["Standby", "this site has a copy"];
+  return [
+    finding("Ready", problem === undefined, problem ?? well),
+    finding("Fresh", stale === undefined, stale ?? ["OnSchedule", "the copy is as new as the schedule promises"]),
+    ...divergence(record, was),
+  ];
+}
+
+/** From when on the copy is older than its schedule promises. Undefined: nothing is promised. */
+export function lateMs({ metadata, status = {} }: GuestMirror): number | undefined {
+  const { settings: spec, dataTime: lastSyncTime, sent } = status;
+  const job = { metadata, spec, status: { lastSyncTime, durationSeconds: (sent?.milliseconds ?? 0) / 1000 } };
+  const seconds = spec && lateFrom(job as unknown as ReplicationJob);
+  return seconds && seconds * 1000;
+}
+
+function finding(type: string, holds: boolean, [reason, message]: Why): Finding {
+  return { type, status: holds ? "True" : "False", reason, message };
+}
+
+function roleProblem(site: Site, record: GuestMirror): Why | undefined {
+  const { metadata, spec, status = {} } = record;
+  const { phase, epoch = 0, peer } = status;
+  const guest = guestOf(site, record);
+  const seize = `kubectl quorate promote ${metadata.name} --unplanned`;
+  if (isTie({ phase, epoch }, peer))
+    return [
+      "BothPrimary",
+      `both sites were promoted to epoch ${epoch}, and the guest may run twice. At the site whose data are to count: ${seize}`,
+    ];
+  if (phase === "Following" && peer?.phase === "Following")
+    return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
+  if (phase === undefined && guest === undefined) return ["RoleUnknown", "the peer has not said yet what it is"];
+  if (phase === undefined || (phase === "Active" && !isCleared(record, site.cluster, site.liveBoots))) {
+    const { reason, message } = waitsForPeer(record);
+    return [reason, message];
+  }
+  if (phase === "Active" && guest === undefined)
+    return [
+      "GuestMissing",
+      `Guest "${metadata.name}" is gone, and peer "${spec.peerName}" keeps its copy; apply it again, or delete this GuestMirror`,
+    ];
+  return undefined;
+}
+
+function changeOfRoles(site: Site, record: GuestMirror): Why | undefined {
+  const { metadata, status: { phase } = {} } = record;
+  const { reason, message = "" } = heldOf(record) ?? {};
+  const { spec, status } = site.resources.get(metadata.name) ?? {};
+  if ((phase === "Stopping" || phase === "Demoting") && (spec?.state === "Ignored" || status?.state === "Error"))
+    return [
+      "NotStopped",
+      `the guest must stop, and HA does not touch it while it is Ignored or in Error; set HAResource "${metadata.name}" to Disabled`,
+    ];
+  if (reason !== undefined) return [reason, message];
+  const words = {
+    Promoting: "this site has become the primary; a Promotion starts the guest here, and one at the peer takes it back",
+    Stopping: "the peer is being promoted, so the guest is stopped here",
+    Sending: "the guest is stopped, and the rest of its data are sent to the peer",
+    Demoting: "the peer was promoted, so the guest is stopped here. If its host is lost: kubectl quorate confirm-off",
+    Releasing: "the guest is given up, and its disks become copies",
+    Released: "the guest is given up, and the peer has yet to take it",
+  };
+  return phase === undefined || phase === "Active" || phase === "Following" ? undefined : [phase, words[phase]];
+}
+
+function transferProblem(site: Site, record: GuestMirror): Why | undefined {
+  const { metadata, spec, status = {} } = record;
+  const { role, refusal, peer, transfer, settings, vmid, nodeNames = [] } = status;
+  const link = peerOf(site, record);
+  if (link === undefined) return ["PeerMissing", `there is no ClusterPeer "${spec.peerName}"; pair the sites again`];
+  if (refusal !== undefined) return ["NotAccepted", refusal];
+  if (vmid === undefined) return ["NoVmidLeft", "it has no vmid yet; if that stays so, widen Cluster.spec.guestIds"];
+  if (nodeNames.length === 0)
+    return [
+      "NoNodeFits",
+      `no node that is online has its storages and is in accept.nodeNames of ClusterPeer "${spec.peerName}"`,
+    ];
+  if (isUnselected(site, record, guestOf(site, record)))
+    return [
+      "NotSelected",
+      `no Mirror selects the guest, so its copy only gets older; select it again, or delete GuestMirror "${metadata.name}" at both sites`,
+    ];
+  if (!isConnected(site, link))
+    return ["PeerNotConnected", `no agent reaches the peer; see ClusterPeer "${spec.peerName}"`];
+  if (peer?.role === undefined && peer !== undefined)
+    return [
+      "NotAtPeer",
+      role === "Primary"
+        ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
+        : "the peer mirrors this guest no more; promote it unplanned, or delete this GuestMirror",
+    ];
+  if (role !== "Primary") return undefined;
+  if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer says: ${peer.refusal}`];
+  if (transfer?.state === "Failed") return [transfer.reason ?? "TransferFailed", transfer.message ?? ""];
+  const due = settings && dueAfter(settings, site.wallMs);
+  return due !== undefined && "problem" in due ? ["InvalidSchedule", due.problem] : undefined;
+}
+
+/** It lasts until a copy of the new primary has replaced the old disks. */
+function divergence({ status = {} }: GuestMirror, was: GuestMirror): Finding[] {
+  const before = findCondition(was, "Diverged");
+  const begins = status.phase === "Demoting" && was.status?.role === "Primary" && status.peer?.role === "Primary";
+  if (!begins && before === undefined) return [];
+  const isOver =
+    status.role === "Primary" || (status.peer?.role === "Primary" && status.peer.snapshotName !== undefined);
+  if (begins || (before?.status === "True" && !isOver))
+    return [
+      finding("Diverged", true, [
+        "PeerPromoted",
+        "the peer was promoted while this site was the primary; what the guest wrote here since the last run becomes a RecoveryPoint",
+      ]),
+    ];
+  return [
+    finding("Diverged", false, [
+      "Resolved",
+      "the mirror goes on; kubectl get recoverypoints shows what only this site had",
+    ]),
+  ];
+}

@@ -1,0 +1,184 @@
+import {
+  BEAT_ANNOTATION,
+  byAge,
+  CLUSTER_UID,
+  type Cluster,
+  GUESTS,
+  GUESTS_ANNOTATION,
+  type Guest,
+  isAdopted,
+  type LeaseBeat,
+  MANAGERS,
+  nodeLeaseName,
+  parseBeat,
+  theCluster,
+} from "../../crds/index.ts";
+import { CONFIG_MAPS, ForbiddenError, InvalidError, type KubeApi, LEASES, type Lease } from "../../kube/index.ts";
+import { apart, type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { planSite, setFinalizers } from "./plan.ts";
+import { definitionOrWhy, isOpen, namesOf } from "./promotions.ts";
+import { awaitsRest } from "./record.ts";
+import { beatsIn, type Site } from "./site.ts";
+import { FINALIZER } from "./summaries.ts";
+import { newGuest } from "./take-over.ts";
+
+interface Memory {
+  /** The Leases of some seconds ago, and those that will replace them. */
+  readonly before: readonly LeaseBeat[];
+  readonly next: { readonly beats: readonly LeaseBeat[]; readonly atMs: number };
+  readonly roots: { readonly pems: readonly string[]; readonly atMs: number } | undefined;
+}
+
+interface Facts {
+  readonly leases: readonly Lease[];
+  readonly invalid: ReadonlyMap<string, string>;
+  readonly roots: readonly string[];
+}
+
+const BUSY_MS = 1_000;
+/** An agent renews twice in this time. */
+const RENEWED_MS = 5_000;
+const IDLE_MS = 10_000;
+
+export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create">): Controller<Memory, Facts> {
+  const isUsed = (snapshot: () => Snapshot) => snapshot().mirrors.length + snapshot().guestMirrors.length > 0;
+  return {
+    name: "mirrors",
+    retryWithinMs: 2_000,
+    reads: {
+      ...{ peers: true, mirrors: true, guestMirrors: true, promotions: true },
+      clusters: (cluster) => JSON.stringify([cluster?.metadata.generation, cluster?.status?.conditions]),
+      guests: saidByGuest,
+      resources: (resource) => JSON.stringify([resource?.metadata.uid, resource?.metadata.generation]),
+      leases: (lease, snapshot) => {
+        const { annotations = {} } = lease?.metadata ?? {};
+        const boot = parseBeat(annotations[BEAT_ANNOTATION])?.bootId;
+        return boot !== undefined && isUsed(snapshot) ? `${boot} ${annotations[GUESTS_ANNOTATION]}` : "";
+      },
+    },
+    gather: {
+      leases: async ({ namespace }) => (await client.list(LEASES, { namespace })).items,
+      roots: async ({ namespace }) => {
+        const published = await client.get(CONFIG_MAPS, { namespace, name: "quorate-ca" });
+        return published?.data?.["ca.crt"]?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+      },
+      invalid: (snapshot, now) => refusedDefinitions(client, snapshot, now),
+    },
+    plan: planMirrors,
+  };
+}
+
+function saidByGuest(guest: Guest | undefined): string {
+  const { metadata, status } = guest ?? {};
+  const { state, nodeName, lastNodeName, vmid, volumes, hardware, lifecycle, adoptedFrom } = status ?? {};
+  const { uid, generation, labels, annotations } = metadata ?? {};
+  const place = [nodeName, lastNodeName, vmid, volumes, adoptedFrom];
+  return JSON.stringify([uid, generation, labels, annotations, state, place, hardware, lifecycle?.requestedState]);
+}
+
+function planMirrors(
+  snapshot: Snapshot,
+  memory: Memory | undefined,
+  now: Moment,
+  facts: Partial<Facts>,
+): Plan<Memory, Facts> {
+  const { peers, mirrors, guestMirrors, promotions } = snapshot;
+  const open = promotions.filter(isOpen);
+  if (peers.length + mirrors.length + guestMirrors.length + open.length === 0) return { work: NOTHING };
+  const cluster = clusterOf(snapshot);
+  if (cluster === undefined) {
+    // The guests keep their annotations.
+    const deleted = guestMirrors.filter(
+      ({ metadata }) => metadata.deletionTimestamp && metadata.finalizers?.includes(FINALIZER),
+    );
+    const work = deleted.map((record) =>
+      setFinalizers(record, record.metadata.finalizers?.filter((name) => name !== FINALIZER) ?? []),
+    );
+    return { work: apart(...work), lookAgainMs: IDLE_MS };
+  }
+  const needsRoots = peers.length > 0 && now.elapsedMs - (memory?.roots?.atMs ?? -Infinity) >= IDLE_MS;
+  const needs = (
+    [
+      ["leases", guestMirrors.some(awaitsRest)],
+      ["invalid", open.some(({ status }) => status === undefined)],
+      ["roots", needsRoots],
+    ] as const
+  ).flatMap(([name, isNeeded]) => (isNeeded && facts[name] === undefined ? [name] : []));
+  if (needs.length > 0) return { needs };
+  const beats = beatsIn(snapshot.leases);
+  const present = { beats, atMs: now.elapsedMs };
+  const { before = beats, next = present } = memory ?? {};
+  const roots = facts.roots === undefined ? memory?.roots : { pems: facts.roots, atMs: now.elapsedMs };
+  const kept = now.elapsedMs - next.atMs >= RENEWED_MS ? { before: next.beats, next: present } : { before, next };
+  const site = siteOf(snapshot, cluster, now, before);
+  // A new leader has yet to see who is up.
+  const isEarly =
+    site.overlap.renewed.length === 0 && kept.before === before && (memory === undefined || before === next.beats);
+  const isDeleted = ({ metadata }: (typeof guestMirrors)[number]) => metadata.deletionTimestamp !== undefined;
+  const seen = isEarly ? { ...site, guestMirrors: guestMirrors.filter((record) => !isDeleted(record)) } : site;
+  const found = { leases: facts.leases, invalid: facts.invalid ?? new Map(), roots: roots?.pems ?? [] };
+  const isBusy = open.length > 0 || guestMirrors.some((record) => awaitsRest(record) || isDeleted(record));
+  return {
+    work: planSite(seen, snapshot, found),
+    memory: { ...kept, roots },
+    lookAgainMs: isBusy ? BUSY_MS : RENEWED_MS,
+  };
+}
+
+function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+  const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
+  return cluster !== undefined && isAdopted(cluster) ? cluster : undefined;
+}
+
+export function siteOf(
+  snapshot: Snapshot,
+  cluster: Cluster,
+  { wallMs }: Pick<Moment, "wallMs">,
+  before: readonly LeaseBeat[] = [],
+): Site {
+  const agents = snapshot.agents();
+  const alive = [...agents].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
+  const beats = beatsIn(snapshot.leases);
+  const boots = (those: readonly LeaseBeat[]) => those.map(({ bootId }) => bootId).sort();
+  const renewed = beats.filter((beat) =>
+    before.some(({ bootId, milliseconds }) => bootId === beat.bootId && milliseconds < beat.milliseconds),
+  );
+  const ofAlive = snapshot.leases.filter(({ metadata }) => alive.some((node) => nodeLeaseName(node) === metadata.name));
+  return {
+    ...{ ...snapshot, cluster, wallMs, alive },
+    mirrors: snapshot.mirrors.toSorted(byAge),
+    guests: new Map(snapshot.guests.map((guest) => [guest.metadata.name, guest])),
+    resources: new Map(snapshot.resources.map((resource) => [resource.metadata.name, resource])),
+    boots: boots(beats),
+    liveBoots: boots(beatsIn(ofAlive)),
+    overlap: { before: boots(before), renewed: boots(renewed) },
+    isLost: (node) => {
+      const sight = agents.get(node)?.sight;
+      return sight?.state === "Silent" ? sight.forSeconds >= 60 : sight?.state !== "Alive";
+    },
+  };
+}
+
+/** Asks the API server about the Guests of new Promotions, and stores nothing. Its refusal must come before the peer stops them. */
+async function refusedDefinitions(
+  client: Pick<KubeApi, "create">,
+  snapshot: Snapshot,
+  now: Moment,
+): Promise<Map<string, string>> {
+  const invalid = new Map<string, string>();
+  const site = siteOf(snapshot, clusterOf(snapshot) as Cluster, now);
+  const names = snapshot.promotions
+    .filter(({ status }) => status === undefined)
+    .flatMap((promotion) => namesOf(site, promotion));
+  for (const record of site.guestMirrors.filter(({ metadata }) => names.includes(metadata.name))) {
+    const definition = definitionOrWhy(site, record);
+    if ("reason" in definition || site.guests.has(record.metadata.name)) continue;
+    await client
+      .create(GUESTS, newGuest(record, definition), { dryRun: true, fieldManager: MANAGERS.mirrors })
+      .catch((error: unknown) => {
+        if (!(error instanceof InvalidError || error instanceof ForbiddenError)) throw error;
+        invalid.set(record.metadata.name, error.message);
+      });
+  }
+  return invalid;
+}

@@ -1,0 +1,226 @@
+/** The definition of a guest: what a primary tells its peer, and what a standby accepts of it. Pure. */
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import {
+  backedUpVolumes,
+  type ClusterPeer,
+  type Guest,
+  type GuestSpec,
+  type HAResource,
+  instanceIdOf,
+  type MirroredDefinition,
+  type MirroredVolume,
+  macAddressFor,
+  type PeerPrivilege,
+  parseRequest,
+} from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+
+/** What means the same at another site. A field that is not named here does not travel, whatever a peer sends. */
+const PORTABLE = {
+  spec: ["runStrategy", "onBoot", "startOrder", "startDelaySeconds", "readinessProbe", "resources", "service"],
+  volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing"],
+  machine: [
+    ...["driver", "kernel", "initrd", "commandLine", "networks", "firmware", "secureBoot", "tpm", "stateGeneration"],
+    ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml"],
+  ],
+  // Only somebody who may read a Secret may name it. What these gave is on the disks.
+  cloudInit: ["user", "sshKeys", "nameservers"],
+  container: [
+    ...["privileged", "idMap", "nesting", "keyctl", "swap", "hostname", "nameservers", "searchDomains", "sshKeys"],
+    ...["networks", "hostFolders", "config"],
+  ],
+  ha: [
+    "state",
+    "groupName",
+    "maxRestarts",
+    "maxRelocations",
+    "recoveryPriority",
+    "maxDataAgeSeconds",
+    "failback",
+    "stopTimeoutSeconds",
+  ],
+} as const;
+
+const PRIVILEGED: Readonly<Record<PeerPrivilege, (spec: GuestSpec) => Record<string, unknown>>> = {
+  HostFiles: ({ machine, container }) => ({
+    "machine.kernel": machine?.kernel,
+    "machine.initrd": machine?.initrd,
+    "container.hostFolders": container?.hostFolders,
+  }),
+  RawConfig: ({ machine, container }) => ({
+    "machine.xml": machine?.xml,
+    "container.config": container?.config,
+    "container.privileged": container?.privileged || undefined,
+    "container.idMap": container?.idMap,
+  }),
+  Services: ({ service }) => ({ service }),
+  VLANs: (spec) =>
+    Object.fromEntries(networksOf(spec).map(({ name, vlan }) => [`the VLAN of network "${name}"`, vlan])),
+};
+
+export function volumesToSend(guest: Guest): MirroredVolume[] {
+  return backedUpVolumes(guest).map(({ name, storageName, size }) => ({ name, storageName, size }));
+}
+
+export function describe(guest: Guest, resource: HAResource | undefined): string {
+  const { metadata, spec, status = {} } = guest;
+  const { name, namespace = "" } = metadata;
+  const isAsked = parseRequest(guest)?.action === "Start" || status.lifecycle?.requestedState === "Started";
+  const isWanted = isAsked || status.state === "Running";
+  const kept = { Always: true, Halted: false, Manual: isWanted }[spec.runStrategy ?? "Manual"];
+  const { generationId: _, ...hardware } = status.hardware ?? {};
+  const definition = {
+    labels: metadata.labels,
+    // A hardware address that is not in the spec depends on the namespace and the vmid.
+    spec: withNetworks(portable(spec), (network) => ({
+      macAddress: network.macAddress ?? macAddressFor(`${namespace}.${name}`, status.vmid ?? 0, network.name, sha256),
+    })),
+    volumes: volumesToSend(guest),
+    hardware: status.hardware && hardware,
+    instanceId: spec.machine?.cloudInit && instanceIdOf(guest),
+    ha: resource?.spec,
+    isStarted: resource === undefined ? kept : resource.spec.state === "Started",
+  };
+  return JSON.stringify(definition);
+}
+
+export function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}
+
+const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+
+/** The volumes of a definition from the peer, on the storages of this site. @throws QuorateError NotAccepted */
+export function acceptedVolumes(text: string, peer: ClusterPeer): MirroredVolume[] {
+  return reading(text, ({ volumes }) =>
+    volumes.map(({ name, storageName, size }) => {
+      const isSound = volumes.length <= 64 && typeof name === "string" && NAME.test(name);
+      if (!isSound || typeof size !== "string" || !/^[0-9]{1,18}([kMGTP]|[KMGTP]i)?$/.test(size)) throw new TypeError();
+      return { name, storageName: mapped("storage", storageName, peer), size };
+    }),
+  );
+}
+
+/**
+ * A definition from the peer, with the names of this site and nothing that the ClusterPeer does not allow. The API server has yet to check its spec.
+ * @param local the guest's spec at this site, if it ran here before. What that has needs no privilege
+ * @throws QuorateError NotAccepted
+ */
+export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | undefined): MirroredDefinition {
+  return reading(text, ({ spec: theirs, labels = {}, hardware, instanceId, ha, isStarted }) => {
+    const { volumes = [], ...rest } = withNetworks(portable(theirs), ({ bridge }) => ({
+      bridge: mapped("bridge", bridge, peer),
+    }));
+    const spec = {
+      ...rest,
+      volumes: volumes.map((volume) => ({ ...volume, storageName: mapped("storage", volume.storageName, peer) })),
+    };
+    requirePrivileges(spec, peer, local);
+    const words = hardware === undefined ? [] : [hardware.machineType, hardware.cpuModel, hardware.uuid ?? "0"];
+    if (![...words, instanceId ?? "0"].every((word) => typeof word === "string" && /^\w[\w.-]{0,199}$/.test(word)))
+      throw new TypeError();
+    return {
+      spec,
+      volumes: acceptedVolumes(text, peer),
+      // Quorate's own labels say what an object is.
+      labels: Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith("quorate.dev/"))),
+      ...(hardware && { hardware }),
+      ...(instanceId && { instanceId }),
+      ...(ha && { ha: picked(ha, PORTABLE.ha) }),
+      isStarted: isStarted === true,
+    };
+  });
+}
+
+/** The local spec with what the peer has changed. What does not travel stays. */
+export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
+  const { machine, container, volumes = [] } = theirs;
+  const { cloudInit: _, ...ownMachine } = omitted(local.machine ?? {}, PORTABLE.machine) as { cloudInit?: unknown };
+  const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);
+  const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
+  const own = (name: string) => omitted(local.volumes?.find((volume) => volume.name === name) ?? {}, PORTABLE.volume);
+  return {
+    ...omitted(local, [...PORTABLE.spec, "machine", "container"]),
+    ...theirs,
+    volumes: volumes.map((volume) => ({ ...own(volume.name), ...volume })),
+    ...(machine && { machine: { ...ownMachine, ...machine, ...(cloudInit && { cloudInit }) } }),
+    ...(container && { container: { ...omitted(local.container ?? {}, PORTABLE.container), ...container } }),
+  };
+}
+
+/** Whatever a peer sends that is no definition ends in a TypeError or a SyntaxError. */
+function reading<T>(text: string, read: (definition: MirroredDefinition) => T): T {
+  try {
+    return read(JSON.parse(text) as MirroredDefinition);
+  } catch (error) {
+    if (error instanceof QuorateError) throw error;
+    throw new QuorateError("NotAccepted", "the definition that the peer sent cannot be read; upgrade the older site");
+  }
+}
+
+function portable(spec: GuestSpec): GuestSpec {
+  const { volumes, machine, container } = spec;
+  const cloudInit = machine?.cloudInit && picked(machine.cloudInit, PORTABLE.cloudInit);
+  return {
+    ...picked(spec, PORTABLE.spec),
+    ...(volumes && { volumes: volumes.map((volume) => picked(volume, PORTABLE.volume)) }),
+    ...(machine && { machine: { ...picked(machine, PORTABLE.machine), ...(cloudInit && { cloudInit }) } }),
+    ...(container && { container: picked(container, PORTABLE.container) }),
+  };
+}
+
+function requirePrivileges(
+  spec: GuestSpec,
+  { metadata, spec: { accept } }: ClusterPeer,
+  local: GuestSpec | undefined,
+): void {
+  for (const [privilege, fieldsOf] of Object.entries(PRIVILEGED)) {
+    if (accept?.privileges?.includes(privilege as PeerPrivilege)) continue;
+    const had = local === undefined ? {} : fieldsOf(local);
+    for (const [field, value] of Object.entries(fieldsOf(spec)))
+      if (value !== undefined && !isDeepStrictEqual(value, had[field]))
+        throw new QuorateError(
+          "NotAccepted",
+          `its definition sets ${field.slice(0, 100)}; if you trust the peer with that, add ${privilege} to accept.privileges of ClusterPeer "${metadata.name}"`,
+        );
+  }
+}
+
+function mapped(what: "storage" | "bridge", theirs: string, { metadata, spec }: ClusterPeer): string {
+  const to = spec.accept?.[`${what}s`]?.find(({ from }) => from === theirs)?.to;
+  if (to !== undefined) return to;
+  throw new QuorateError(
+    "NotAccepted",
+    `${what} ${JSON.stringify(theirs).slice(0, 64)} is not in accept.${what}s of ClusterPeer "${metadata.name}"; add it there`,
+  );
+}
+
+interface Network {
+  readonly name: string;
+  readonly bridge: string;
+  readonly macAddress?: string;
+  readonly vlan?: number;
+}
+
+function networksOf({ machine, container }: GuestSpec): Network[] {
+  return [...(machine?.networks ?? []), ...(container?.networks ?? [])];
+}
+
+function withNetworks(spec: GuestSpec, change: (network: Network) => Partial<Network>): GuestSpec {
+  const { machine, container } = spec;
+  const changed = <T extends Network>(networks: T[]) => networks.map((network) => ({ ...network, ...change(network) }));
+  return {
+    ...spec,
+    ...(machine?.networks && { machine: { ...machine, networks: changed(machine.networks) } }),
+    ...(container?.networks && { container: { ...container, networks: changed(container.networks) } }),
+  };
+}
+
+function picked<T extends object>(object: T, names: readonly string[]): T {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => names.includes(name))) as T;
+}
+
+function omitted(object: object, names: readonly string[]): object {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));
+}

@@ -1,0 +1,3 @@
+/** Mirrors to a second site, and their promotion. The only way in. */
+export { mirrorsController } from "./controller.ts";
+export { showMirrors } from "./metrics.ts";

@@ -1,0 +1,86 @@
+import { findCondition, type GuestMirror } from "../../crds/index.ts";
+import { gauge } from "../../kube/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import type { ClusterCaches } from "../runtime/index.ts";
+import { lateMs } from "./conditions.ts";
+
+interface Shown {
+  readonly clock: Clock;
+  readonly caches: Pick<ClusterCaches, "peers" | "guestMirrors">;
+}
+
+/** Those of this process while it leads. */
+const shown = new Set<Shown>();
+
+/** Shows mirrors as metrics, until the returned function is called. */
+export function showMirrors(what: Shown): () => void {
+  shown.add(what);
+  return () => shown.delete(what);
+}
+
+interface Gauge {
+  reset(): void;
+  set(labels: Record<string, string>, value: number): void;
+}
+
+function ofGuests(
+  name: string,
+  help: string,
+  value: (record: GuestMirror, wallMs: number) => number,
+  withRole = false,
+): void {
+  gauge(name, help, ["namespace", "guest", "peer", ...(withRole ? ["role"] : [])], (g: Gauge) => {
+    g.reset();
+    for (const { clock, caches } of shown)
+      for (const record of caches.guestMirrors.list()) {
+        const {
+          metadata: { namespace = "", name: guest },
+          spec,
+          status,
+        } = record;
+        const found = value(record, clock.wallMs());
+        if (Number.isFinite(found))
+          g.set({ namespace, guest, peer: spec.peerName, ...(withRole && { role: status?.role ?? "" }) }, found);
+      }
+  });
+}
+
+const hasReason =
+  (...reasons: string[]) =>
+  (record: GuestMirror) =>
+    Number(reasons.includes(findCondition(record, "Ready")?.reason ?? ""));
+
+ofGuests(
+  "quorate_mirror_data_age_seconds",
+  "Age of the standby's copy of each mirrored guest. Absent before the first copy.",
+  ({ status }, wallMs) => Math.max(0, (wallMs - Date.parse(status?.dataTime ?? "")) / 1000),
+  true,
+);
+ofGuests(
+  "quorate_mirror_late_seconds",
+  "For how long that copy has been older than its schedule promises.",
+  (record, wallMs) => Math.max(0, (wallMs - (lateMs(record) ?? wallMs)) / 1000),
+);
+ofGuests(
+  "quorate_mirror_start_held",
+  "1 while the guest does not start without a word of its peer or a person.",
+  hasReason("WaitsForPeer"),
+);
+ofGuests(
+  "quorate_mirror_conflict",
+  "1 while both sites are the guest's primary, or none is.",
+  hasReason("BothPrimary", "NoPrimary", "NotStopped"),
+);
+gauge(
+  "quorate_peer_connected",
+  "1 if an agent has a connection with the ClusterPeer.",
+  ["namespace", "peer"],
+  (g: Gauge) => {
+    g.reset();
+    for (const peer of [...shown].flatMap(({ caches }) => caches.peers.list()))
+      g.set(
+        { namespace: peer.metadata.namespace ?? "", peer: peer.metadata.name },
+        Number(findCondition(peer, "Ready")?.status === "True"),
+      );
+  },
+);

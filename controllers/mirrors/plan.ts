@@ -1,0 +1,203 @@
+/** The writes for all mirrors of one namespace. Pure. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  byAge,
+  CLUSTER_PEERS,
+  GUEST_MIRRORS,
+  GUESTS,
+  type GuestMirror,
+  isCleared,
+  MANAGERS,
+  MIRROR_ANNOTATION,
+  MIRRORS,
+  PROMOTIONS,
+  type PromotedGuest,
+  type Promotion,
+} from "../../crds/index.ts";
+import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
+import { conditionsOf } from "../conditions.ts";
+import { apart, attempt, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import { findingsOf } from "./conditions.ts";
+import { advance, begin, isOpen, type Progress, summary } from "./promotions.ts";
+import { type Given, nextStatus } from "./record.ts";
+import { guestOf, type Site } from "./site.ts";
+import { FINALIZER, peerStatus, planMirror } from "./summaries.ts";
+import { replacing, startRequest, wasStarted } from "./take-over.ts";
+import { giveVmids, lacksVmid } from "./vmids.ts";
+
+export interface Found {
+  readonly leases: readonly Lease[] | undefined;
+  /** By guest: why the API server refuses its definition. */
+  readonly invalid: ReadonlyMap<string, string>;
+  readonly roots: readonly string[];
+}
+
+export function planSite(
+  site: Site,
+  { promotions, config }: Pick<Snapshot, "promotions" | "config">,
+  found: Found,
+): Work {
+  const progress = new Map<string, Progress>();
+  const taken = new Set<string>();
+  const ofPromotions = promotions
+    .filter(isOpen)
+    // One that has begun keeps its guests.
+    .sort((a, b) => Number(b.status !== undefined) - Number(a.status !== undefined) || byAge(a, b))
+    .map((promotion) => {
+      const steps: Progress[] =
+        promotion.status === undefined
+          ? begin(site, promotion, found.invalid, taken).map((entry) => ({ entry }))
+          : advance(site, promotion);
+      for (const each of steps.filter(({ entry }) => entry.phase !== "Failed" && entry.phase !== "Completed")) {
+        taken.add(each.entry.name);
+        progress.set(each.entry.name, each);
+      }
+      return showPromotion(
+        site,
+        promotion,
+        steps.map(({ entry }) => entry),
+      );
+    });
+  const holding = Map.groupBy(
+    site.guestMirrors.flatMap(({ status }) => status?.nodeNames ?? []),
+    (node) => node,
+  );
+  const load = new Map([...holding].map(([node, all]) => [node, all.length]));
+  const planned = (record: GuestMirror, vmid?: number) => {
+    const { wish = {}, writes = [] } = progress.get(record.metadata.name) ?? {};
+    return attempt(() => planRecord(site, record, { wish, leases: found.leases, vmid, load }, writes));
+  };
+  const unnumbered = site.guestMirrors.filter((record) => lacksVmid(site, record));
+  const numbered = attempt(() => {
+    const { vmids, writes } = giveVmids(site, unnumbered, config);
+    return inOrder(...writes, apart(...unnumbered.map((record) => planned(record, vmids.get(record.metadata.name)))));
+  });
+  return apart(
+    ...site.guestMirrors.filter((record) => !unnumbered.includes(record)).map((record) => planned(record)),
+    numbered,
+    ...ofPromotions,
+    ...site.mirrors.map((mirror) => {
+      const { status, writes } = planMirror(site, mirror);
+      return apart(...writes, ...show(MIRRORS, mirror, mirror.status, status, false));
+    }),
+    ...site.peers.flatMap((peer) => {
+      const { nodes: _, ...own } = peer.status ?? {};
+      return show(CLUSTER_PEERS, peer, own, peerStatus(site, peer, found.roots), false);
+    }),
+  );
+}
+
+/** @param first what its Promotion writes before the record changes */
+function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Write[]): Work {
+  const { metadata, status: { peer, sent, transfer, nodes, ...was } = {} } = record;
+  if (metadata.deletionTimestamp !== undefined) return letGo(site, record);
+  const guest = guestOf(site, record);
+  if (guest !== undefined && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
+    return mark(guest, record.spec.id);
+  if (metadata.finalizers?.includes(FINALIZER) !== true)
+    return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
+  const next = nextStatus(site, record, given);
+  const whole = {
+    ...record,
+    status: {
+      ...next,
+      ...(peer && { peer }),
+      ...(sent && { sent }),
+      ...(transfer && { transfer }),
+      ...(nodes && { nodes }),
+    },
+  };
+  const conditions = conditionsOf(
+    findingsOf(site, whole, record),
+    was.conditions,
+    metadata.generation,
+    rfc3339(site.wallMs),
+  );
+  const isGivenUp = next.phase === "Active" && (was.phase === "Stopping" || was.phase === "Sending");
+  const before = [
+    ...first,
+    ...(isGivenUp && guest !== undefined && wasStarted(was.definition)
+      ? startRequest(site, guest, was.handover ?? "")
+      : []),
+  ];
+  const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
+  if (before.length === 0) return inOrder(...write, news(record, whole));
+  // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision first.
+  const { uid, resourceVersion } = metadata;
+  const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");
+  return inOrder(check, ...before, ...write, news(record, whole));
+}
+
+/** Only the guest of an undisputed primary becomes an ordinary one. Any other keeps its annotation, and does not start. No data are removed. */
+function letGo(site: Site, record: GuestMirror): Work {
+  const { metadata, status } = record;
+  if (metadata.finalizers?.includes(FINALIZER) !== true) return NOTHING;
+  const guest = guestOf(site, record);
+  const isFree =
+    guest !== undefined && status?.phase === "Active" && isCleared(record, site.cluster, site.overlap.renewed);
+  const note = `the mirror of "${metadata.name}" has ended at this site; ${status?.role === "Standby" ? `its copy (vmid ${status.vmid}) stays until kubectl quorate remove destroys it` : "the peer keeps its copy"}`;
+  return inOrder(
+    isFree ? mark(guest, null) : NOTHING,
+    setFinalizers(
+      record,
+      metadata.finalizers.filter((name) => name !== FINALIZER),
+    ),
+    tell(note, { regarding: guest ?? site.cluster, type: "Normal", reason: "MirrorEnded", action: "Mirror" }),
+  );
+}
+
+function mark({ metadata }: KubeObject, id: string | null): Write {
+  return patch(
+    GUESTS,
+    metadata,
+    { metadata: { uid: metadata.uid, annotations: { [MIRROR_ANNOTATION]: id } } },
+    MANAGERS.mirrors,
+  );
+}
+
+export function setFinalizers({ metadata }: GuestMirror, finalizers: readonly string[]): Write {
+  const { uid, resourceVersion } = metadata;
+  return patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion, finalizers } }, MANAGERS.mirrors);
+}
+
+function news(regarding: GuestMirror, { status: { role, phase, epoch } = {} }: GuestMirror): Work {
+  if (regarding.status?.phase === phase && regarding.status?.epoch === epoch) return NOTHING;
+  const { namespace, name: guest } = regarding.metadata;
+  const type = phase === "Demoting" && regarding.status?.role === "Primary" ? "Warning" : "Normal";
+  const event = { regarding, type, reason: "MirrorPhaseChanged", action: "Mirror" } as const;
+  return phase === undefined
+    ? NOTHING
+    : tell(`"${guest}" is ${role} and ${phase} at this site, in epoch ${epoch}`, event, { namespace, guest });
+}
+
+function showPromotion({ wallMs }: Site, promotion: Promotion, guests: PromotedGuest[]): Work {
+  const { metadata, status: was } = promotion;
+  const { phase, ready } = summary(promotion, guests);
+  const now = rfc3339(wallMs);
+  const status = {
+    ...{ observedGeneration: metadata.generation, phase, guests, startTime: was?.startTime ?? now },
+    ...(phase !== "Running" && { completionTime: now }),
+    conditions: conditionsOf([ready], was?.conditions, metadata.generation, now),
+  };
+  const event =
+    phase === "Failed"
+      ? ({ type: "Warning", reason: "PromotionFailed" } as const)
+      : ({ type: "Normal", reason: "Promoted" } as const);
+  const told =
+    phase === "Running" ? NOTHING : tell(ready.message, { regarding: promotion, action: "Promote", ...event });
+  return inOrder(...show(PROMOTIONS, promotion, was, status, true), told);
+}
+
+/** @param isDecision it holds only for the revision that it was made on */
+function show(
+  type: ResourceType,
+  { metadata }: KubeObject,
+  was: object | undefined,
+  status: object,
+  isDecision: boolean,
+): Write[] {
+  if (isDeepStrictEqual(was, status)) return [];
+  const { uid, resourceVersion } = metadata;
+  const change = { metadata: { uid, ...(isDecision && { resourceVersion }) }, status: replacing(was ?? {}, status) };
+  return [patch(type, metadata, change, MANAGERS.mirrors, "status")];
+}

@@ -1,0 +1,316 @@
+/** Leads each guest of a Promotion through its phases. Pure. */
+import {
+  type Finding,
+  findCondition,
+  GUESTS,
+  type GuestMirror,
+  isCleared,
+  isInFuture,
+  MANAGERS,
+  type MirroredDefinition,
+  type PromotedGuest,
+  type Promotion,
+  STORE_WENT_BACK,
+} from "../../crds/index.ts";
+import { create, rfc3339, type Write } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { counted, listed } from "../counted.ts";
+import { isFresh, type Wish } from "./record.ts";
+import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
+import { isTie } from "./step.ts";
+import { definitionHere, newGuest, preparation } from "./take-over.ts";
+
+/** How long an unplanned promotion waits for a peer that seems connected. */
+const ANSWER_MS = 10_000;
+/** A Promotion that was applied before its guests arrived must not lie in wait. Nor does one guest hold up those after it for longer. */
+const PATIENCE_MS = 600_000;
+const START_MS = 300_000;
+
+export interface Progress {
+  readonly entry: PromotedGuest;
+  readonly wish?: Wish;
+  /** To be written before the record. */
+  readonly writes?: readonly Write[];
+}
+
+interface Case {
+  readonly site: Site;
+  readonly promotion: Promotion;
+  readonly record: GuestMirror;
+  readonly entry: PromotedGuest;
+  readonly isInTurn: boolean;
+}
+
+export function isOpen({ metadata, status }: Promotion): boolean {
+  return metadata.deletionTimestamp === undefined && status?.phase !== "Completed" && status?.phase !== "Failed";
+}
+
+export function namesOf(site: Site, { spec }: Promotion): string[] {
+  return (
+    spec.guestNames ??
+    site.guestMirrors
+      .filter(({ status }) => status?.mirrorName === spec.mirrorName)
+      .map(({ metadata }) => metadata.name)
+  );
+}
+
+/**
+ * The guests of a new Promotion, in their start order. All is checked here, before the peer stops anything.
+ * @param invalid by guest: why the API server refuses its definition
+ * @param taken guests of older Promotions that are open
+ */
+export function begin(
+  site: Site,
+  promotion: Promotion,
+  invalid: ReadonlyMap<string, string>,
+  taken: ReadonlySet<string>,
+): PromotedGuest[] {
+  const entries = namesOf(site, promotion).map((name): PromotedGuest => {
+    const record = site.guestMirrors.find(({ metadata }) => metadata.name === name);
+    const entry = { name, phase: "Waiting", fromEpoch: record?.status?.epoch ?? 0 } as const;
+    if (record === undefined)
+      return failed(entry, "NotMirrored", `this site has no GuestMirror "${name}"; see kubectl get guestmirrors`);
+    if (taken.has(name)) return failed(entry, "Locked", "another Promotion has this guest; wait for it, or delete it");
+    const problem = invalid.get(name);
+    if (problem !== undefined)
+      return failed(entry, "NotAccepted", `its definition is not valid at this site: ${problem}`);
+    return refusal(site, promotion, record, entry) ?? entry;
+  });
+  return entries.sort((a, b) => orderOf(site, a.name) - orderOf(site, b.name) || a.name.localeCompare(b.name));
+}
+
+function refusal(
+  site: Site,
+  { metadata, spec }: Promotion,
+  record: GuestMirror,
+  entry: PromotedGuest,
+): PromotedGuest | undefined {
+  const { peerName } = record.spec;
+  const createdMs = Date.parse(metadata.creationTimestamp ?? "");
+  if (site.wallMs - createdMs > PATIENCE_MS)
+    return failed(entry, "Aborted", "this Promotion was not begun within ten minutes; create a new one");
+  if (spec.type === "Unplanned" && spec.confirmPeerIsOff !== peerName)
+    return failed(
+      entry,
+      "NotConfirmed",
+      `its peer is "${peerName}", and confirmPeerIsOff names "${spec.confirmPeerIsOff}"`,
+    );
+  if (record.status?.phase === "Active") return undefined;
+  const found = definitionOrWhy(site, record);
+  if ("reason" in found) return failed(entry, found.reason, found.message);
+  if (record.status?.role !== "Primary" && record.status?.dataTime === undefined)
+    return failed(entry, "NoCopy", "this site has no complete copy of it; wait for the first run");
+  return undefined;
+}
+
+/** The guests of a Promotion that has begun. */
+export function advance(site: Site, promotion: Promotion): Progress[] {
+  const { guests: entries = [], startTime = "" } = promotion.status ?? {};
+  const records = new Map(site.guestMirrors.map((record) => [record.metadata.name, record]));
+  const restoredMs = Date.parse(findCondition(site.cluster, STORE_WENT_BACK)?.lastTransitionTime ?? "");
+  const isPatient = site.wallMs - Date.parse(startTime) < PATIENCE_MS;
+  const awaited = Math.min(
+    ...entries.filter((entry) => holdsUp(site, entry, isPatient)).map(({ name }) => orderOf(site, name)),
+  );
+  return entries.map((entry) => {
+    if (entry.phase === "Completed" || entry.phase === "Failed") return { entry };
+    const record = records.get(entry.name);
+    if (record === undefined) return { entry: failed(entry, "NotMirrored", "its GuestMirror was deleted") };
+    if (restoredMs >= Date.parse(startTime))
+      return {
+        entry: failed(
+          entry,
+          "StoreWentBack",
+          "the API server was restored, so this Promotion may be long over; create a new one",
+        ),
+      };
+    return PHASES[entry.phase]({ site, promotion, record, entry, isInTurn: orderOf(site, entry.name) <= awaited });
+  });
+}
+
+function holdsUp({ guests, wallMs }: Site, { name, phase, startTime }: PromotedGuest, isPatient: boolean): boolean {
+  if (phase !== "Completed") return phase === "Starting" || (phase !== "Failed" && isPatient);
+  return wallMs < Date.parse(startTime ?? "") + (guests.get(name)?.spec.startDelaySeconds ?? 0) * 1000;
+}
+
+const PHASES = { Waiting: wait, Preparing: prepare, Starting: start } as const;
+
+function wait(asked: Case): Progress {
+  const { site, promotion, record, entry } = asked;
+  const { role, phase, epoch = 0, peer, dataTime } = record.status ?? {};
+  const isCertain =
+    role === "Primary" && !isTie({ phase, epoch }, peer) && isCleared(record, site.cluster, site.liveBoots);
+  if (isCertain && phase === "Promoting")
+    return {
+      entry: now(entry, "Preparing", "Preparing", "its disks are made ready", heldOf(record)?.dataTime ?? dataTime),
+    };
+  if (isCertain && phase === "Active")
+    return { entry: now(entry, "Completed", "AlreadyPrimary", "this site is its primary") };
+  if (promotion.spec.type === "Unplanned") return seize(asked);
+  const found = phase === "Active" ? undefined : definitionOrWhy(site, record);
+  if (found !== undefined && "reason" in found) return { entry: failed(entry, found.reason, found.message) };
+  const says = isConnected(site, peerOf(site, record))
+    ? ({
+        Stopping: "the peer stops the guest",
+        Sending: "the peer sends the rest",
+        Active: "the peer sends what it has, and then stops the guest",
+      }[peer?.phase as string] ?? "the peer gives the guest up")
+    : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
+  return { entry: now(entry, "Waiting", "WaitsForPeer", says), wish: { request: promotion.metadata.uid ?? "" } };
+}
+
+function seize({ site, promotion, record, entry }: Case): Progress {
+  const { metadata, spec, status } = promotion;
+  const { role, phase, epoch = 0, peer } = record.status ?? {};
+  const wish = { unplanned: metadata.uid ?? "" };
+  if (role === "Standby" && epoch > (entry.fromEpoch ?? 0))
+    return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
+  if (isTie({ phase, epoch }, peer)) return { entry, wish: { ...wish, isSeized: true } };
+  const hasAnswered = isFresh(site, record, wish);
+  if (hasAnswered && peer?.role === "Primary" && peer.running === true)
+    return {
+      entry: failed(entry, "PeerIsUp", "the peer answers, and runs the guest; promote as planned, which loses nothing"),
+    };
+  const waitedMs = site.wallMs - Date.parse(status?.startTime ?? "");
+  if (!hasAnswered && waitedMs < ANSWER_MS && isConnected(site, peerOf(site, record)))
+    return { entry: now(entry, "Waiting", "AsksPeer", "the peer is asked whether it is still up"), wish };
+  if (role === "Primary") return { entry, wish: { ...wish, isSeized: true } };
+  const { name = "", dataTime } = heldOf(record) ?? {};
+  if (dataTime === undefined || !site.alive.includes(name)) {
+    if (waitedMs > PATIENCE_MS)
+      return { entry: failed(entry, "NoCopy", "no node with a copy of it came online; create a new Promotion") };
+    return { entry: now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"), wish };
+  }
+  // The age that the person saw.
+  const age = Math.ceil((Date.parse(metadata.creationTimestamp ?? "") - Date.parse(dataTime)) / 1000);
+  const accepted = spec.acceptDataAgeSeconds ?? 0;
+  if (isInFuture(dataTime, site.wallMs) ? accepted < ANY_AGE_SECONDS : age > accepted) {
+    const is = age < 0 ? `was stamped by a clock that was ahead, so it counts as ${ANY_AGE_SECONDS}s` : `is ${age}s`;
+    return {
+      entry: failed(
+        entry,
+        "DataTooOld",
+        `the copy ${is} old, and you accepted ${accepted}s; accept more in a new Promotion`,
+      ),
+    };
+  }
+  return { entry, wish: { ...wish, isSeized: true } };
+}
+
+/** As for a forced Migration. */
+const ANY_AGE_SECONDS = 315_360_000;
+
+function prepare({ site, promotion, record, entry, isInTurn }: Case): Progress {
+  const { phase, epoch } = record.status ?? {};
+  if (phase === "Active")
+    return { entry: { ...now(entry, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
+  if (phase !== "Promoting") return { entry: failed(entry, "PeerIsUp", "the peer has taken the guest meanwhile") };
+  const definition = definitionOrWhy(site, record);
+  if ("reason" in definition)
+    return { entry: failed(entry, definition.reason, `${definition.message}. Then promote again`) };
+  const held = heldOf(record);
+  if (held?.role !== "Primary" || held.epoch !== epoch)
+    return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
+  const guest = guestOf(site, record);
+  if (guest === undefined) return { entry, writes: [create(GUESTS, newGuest(record, definition), MANAGERS.mirrors)] };
+  if (!isInTurn) return { entry: now(entry, "Preparing", "WaitsForTurn", "guests of a lower startOrder start first") };
+  return {
+    entry,
+    wish: { isPrepared: true },
+    writes: preparation(site, record, guest, definition, promotion.metadata.uid ?? ""),
+  };
+}
+
+function start({ site, record, entry }: Case): Progress {
+  const guest = guestOf(site, record);
+  const definition = definitionOrWhy(site, record);
+  if (guest?.status?.state === "Running")
+    return {
+      entry: {
+        ...now(entry, "Completed", "Started", `it runs on ${guest.status.nodeName}`),
+        startTime: rfc3339(site.wallMs),
+      },
+    };
+  if ("isStarted" in definition && !definition.isStarted) {
+    const { startTime: _, ...ended } = now(entry, "Completed", "Promoted", "it stays stopped, as it was at the peer");
+    return { entry: ended };
+  }
+  if (site.wallMs - Date.parse(entry.startTime ?? "") < START_MS) return { entry };
+  return {
+    entry: failed(
+      entry,
+      "StartFailed",
+      `this site is its primary, and it did not start; kubectl quorate why ${entry.name} says why`,
+    ),
+  };
+}
+
+export function summary(
+  { spec }: Promotion,
+  entries: readonly PromotedGuest[],
+): { phase: "Running" | "Completed" | "Failed"; ready: Finding } {
+  const failures = entries.filter(({ phase }) => phase === "Failed");
+  const open = entries.find(({ phase }) => phase !== "Failed" && phase !== "Completed");
+  const said = (status: Finding["status"], reason: string, message: string) => ({
+    type: "Ready",
+    status,
+    reason,
+    message,
+  });
+  if (open !== undefined)
+    return {
+      phase: "Running",
+      ready: said("Unknown", open.reason ?? open.phase, `"${open.name}": ${open.message ?? "it begins"}`),
+    };
+  if (entries.length === 0)
+    return {
+      phase: "Failed",
+      ready: said(
+        "False",
+        "NotMirrored",
+        `no GuestMirror here is of Mirror "${spec.mirrorName}"; see kubectl get guestmirrors`,
+      ),
+    };
+  const [first] = failures;
+  if (first === undefined)
+    return {
+      phase: "Completed",
+      ready: said("True", "Completed", `this site is the primary of ${counted(entries.length, "guest")}`),
+    };
+  const message = `${listed(failures.map(({ name }) => name))} failed. "${first.name}": ${first.message}`;
+  return { phase: "Failed", ready: said("False", first.reason ?? "Failed", message) };
+}
+
+export function definitionOrWhy(
+  site: Site,
+  record: GuestMirror,
+): MirroredDefinition | Pick<Finding, "reason" | "message"> {
+  try {
+    return definitionHere(site, record);
+  } catch (error) {
+    const { reason, message } = classify(error);
+    return { reason, message };
+  }
+}
+
+/** Those without an order come last. */
+function orderOf(site: Site, name: string): number {
+  const record = site.guestMirrors.find(({ metadata }) => metadata.name === name);
+  const found = record && definitionOrWhy(site, record);
+  const order = found !== undefined && "spec" in found ? found.spec.startOrder : undefined;
+  return typeof order === "number" ? order : Number.MAX_SAFE_INTEGER;
+}
+
+function now(
+  entry: PromotedGuest,
+  phase: PromotedGuest["phase"],
+  reason: string,
+  message: string,
+  dataTime?: string,
+): PromotedGuest {
+  return { ...entry, phase, reason, message: message.slice(0, 1024), ...(dataTime && { dataTime }) };
+}
+
+function failed(entry: PromotedGuest, reason: string, message: string): PromotedGuest {
+  return now(entry, "Failed", reason, message);
+}

@@ -1,0 +1,88 @@
+/** What a standby accepts of a guest, and on which nodes it keeps it. Pure. */
+import { acceptsGuest, byAge, bytesOf, type GuestMirror, isLeaving, type MirroredVolume } from "../../crds/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { acceptedVolumes } from "./definition.ts";
+import { peerOf, type Site } from "./site.ts";
+
+export type Acceptance = { readonly volumes: MirroredVolume[] } | { readonly refusal: string };
+
+export function accept(site: Site, record: GuestMirror): Acceptance {
+  const { metadata, spec, status = {} } = record;
+  const peer = peerOf(site, record);
+  if (peer === undefined) return { refusal: `there is no ClusterPeer "${spec.peerName}"; pair the sites again` };
+  if (!acceptsGuest(peer, metadata.name))
+    return {
+      refusal: `"${metadata.name}" is not in accept.guestNames of ClusterPeer "${spec.peerName}"; add it there`,
+    };
+  let { volumes = [] } = status;
+  try {
+    if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
+  } catch (error) {
+    return { refusal: classify(error).message };
+  }
+  const lacking = volumes.find(
+    ({ storageName }) => !site.cluster.spec.storages?.some(({ name }) => name === storageName),
+  );
+  if (lacking !== undefined)
+    return {
+      refusal: `the Cluster has no storage "${lacking.storageName}"; correct accept.storages of ClusterPeer "${spec.peerName}"`,
+    };
+  const { room } = peer.spec.accept ?? {};
+  if (room === undefined) return { volumes };
+  // The older guests keep their room, so that a new one pushes none out.
+  const older = site.guestMirrors.filter(
+    (other) => other.spec.peerName === spec.peerName && other.status?.role === "Standby" && byAge(other, record) < 0,
+  );
+  const bytes = [...volumes, ...older.flatMap((other) => other.status?.volumes ?? [])].reduce(
+    (sum, { size }) => sum + bytesOf(size),
+    0,
+  );
+  if (bytes <= bytesOf(room)) return { volumes };
+  return {
+    refusal: `the peer's volumes need ${bytes} bytes with this guest; raise accept.room (${room}) of ClusterPeer "${spec.peerName}"`,
+  };
+}
+
+/**
+ * The nodes for the copies, the receiving one first. A node keeps its place until it is lost, and one with data goes before one without.
+ * @param isUrgent a promotion does not wait a minute for a silent node
+ * @param load how many guests each node holds. The chosen ones are counted
+ */
+export function holders(
+  site: Site,
+  record: GuestMirror,
+  volumes: readonly MirroredVolume[],
+  isUrgent: boolean,
+  load: Map<string, number>,
+): string[] {
+  const { nodeNames: had = [], nodes: held = [] } = record.status ?? {};
+  const { nodeNames: allowed, copies = 1 } = peerOf(site, record)?.spec.accept ?? {};
+  const storages = site.cluster.spec.storages?.filter(({ name }) =>
+    volumes.some(({ storageName }) => storageName === name),
+  );
+  const fitting = site.nodes
+    .filter((node) => !isLeaving(node))
+    .map(({ metadata }) => metadata.name)
+    .filter(
+      (name) =>
+        allowed?.includes(name) !== false && storages?.every(({ nodeNames }) => nodeNames?.includes(name) !== false),
+    )
+    .filter((name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)));
+  const dataMs = (node: string) => Date.parse(held.find(({ name }) => name === node)?.dataTime ?? "") || 0;
+  const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
+  const keepsPlace = (node: string) =>
+    node === had[0] && (dataMs(node) > 0 || record.status?.role === "Primary" || !isUrgent);
+  const chosen = fitting
+    .toSorted(
+      (a, b) =>
+        Number(keepsPlace(b)) - Number(keepsPlace(a)) ||
+        (keepsPlace(had[0] ?? "") && fitting.includes(had[0] ?? "") ? place(a) - place(b) : 0) ||
+        dataMs(b) - dataMs(a) ||
+        place(a) - place(b) ||
+        (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
+        a.localeCompare(b),
+    )
+    .slice(0, copies);
+  for (const node of chosen) if (!had.includes(node)) load.set(node, (load.get(node) ?? 0) + 1);
+  return chosen.length > 0 ? chosen : [...had];
+}

@@ -1,0 +1,149 @@
+/** The roles of one mirrored guest at this site (docs/internals/mirror-protocol.md, mirror.pml). Pure. */
+import type { MirrorPhase, MirrorRole, MirrorRun, MirrorVolumes, PeerStatement } from "../../crds/index.ts";
+
+export interface Standing {
+  /** Absent while it is not known what this site is. */
+  readonly phase: MirrorPhase | undefined;
+  readonly epoch: number;
+  /** After a handover was given up, it stays, so that the same one is not begun again. */
+  readonly handover: string | undefined;
+  /** This site is known to be the only primary. */
+  readonly isConfirmed?: true;
+}
+
+export interface Facts {
+  readonly peer: PeerStatement | undefined;
+  /** The peer said that after the last restart, restore and promotion here. */
+  readonly isFresh: boolean;
+  /** No node has a process of the guest, or will start one. */
+  readonly isAtRest: boolean;
+  readonly hasGuest: boolean;
+  readonly runs: boolean;
+  /** What the volumes of all nodes record. */
+  readonly volumes: readonly MirrorVolumes[];
+  /** Those on the node that sends or receives. */
+  readonly held: MirrorVolumes | undefined;
+  readonly sent: MirrorRun | undefined;
+  readonly hasFailed: boolean;
+  /** The peer asks for the guest, and has got a run since. So the link works, and little is left to send. */
+  readonly handover: string | undefined;
+  /** A Mirror here has a guest that was never mirrored. */
+  readonly isFirst: boolean;
+  /** A person says that the peer does not run the guest. */
+  readonly isWithoutPeer: boolean;
+  /** An unplanned Promotion, confirmed and checked. */
+  readonly isSeized: boolean;
+  /** A Promotion has put the Guest in place, and its turn has come. */
+  readonly isPrepared: boolean;
+}
+
+const PRIMARY: ReadonlySet<MirrorPhase> = new Set(["Promoting", "Active", "Stopping", "Sending"]);
+
+export function roleOf(phase: MirrorPhase | undefined): MirrorRole | undefined {
+  return phase && (PRIMARY.has(phase) ? "Primary" : "Standby");
+}
+
+/** Only a restore or two unplanned promotions lead here. Nobody knows whose data count, so a person decides. */
+export function isTie({ phase, epoch }: Pick<Standing, "phase" | "epoch">, peer: PeerStatement | undefined): boolean {
+  return roleOf(phase) === "Primary" && peer?.role === "Primary" && peer.epoch === epoch;
+}
+
+type Change = Partial<Standing> | undefined;
+
+/** One change at a time: each is stored before the next is decided. */
+export function step(now: Standing, facts: Facts): Standing {
+  const change =
+    catchUp(now, facts) ?? giveWay(now, facts) ?? seize(now, facts) ?? RULES[now.phase ?? "Unknown"](now, facts);
+  const next = { ...now, ...change };
+  return change === undefined && isConfirmed(now, facts) ? { ...next, isConfirmed: true } : next;
+}
+
+/** The record is from a backup, or was lost. The volumes know better. */
+function catchUp({ epoch }: Standing, { volumes, runs }: Facts): Change {
+  const [newest] = volumes.toSorted(
+    (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
+  );
+  if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
+  const phase = newest.role !== "Primary" ? "Demoting" : runs ? "Active" : "Promoting";
+  return { phase, epoch: newest.epoch, handover: undefined };
+}
+
+/** The peer has the higher epoch. */
+function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest }: Facts): Change {
+  if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
+  const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
+  if (peer.role === "Primary")
+    return {
+      phase: isStandby && phase !== "Demoting" ? "Following" : "Demoting",
+      epoch: peer.epoch,
+      handover: undefined,
+    };
+  if (isStandby || !isFresh) return undefined;
+  // A standby follows an epoch only if this site had it. So it is this record that is old.
+  if (peer.phase === "Following") return { phase: phase === "Promoting" ? phase : "Active", epoch: peer.epoch };
+  return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
+}
+
+function seize(now: Standing, { isSeized, peer }: Facts): Change {
+  const { phase, epoch } = now;
+  if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
+  if (isTie(now, peer)) return { epoch: epoch + 1, isConfirmed: true };
+  // A higher epoch would hide a promotion at the peer.
+  if (roleOf(phase) === "Primary") return undefined;
+  return { phase: "Promoting", epoch: Math.max(epoch + 1, peer?.epoch ?? 0), handover: undefined, isConfirmed: true };
+}
+
+function isConfirmed(now: Standing, { peer, isFresh, isWithoutPeer, isSeized, sent }: Facts): boolean {
+  if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
+  if (isWithoutPeer || isSeized) return true;
+  // A peer that does not know the guest, and never got it, cannot run it.
+  const hasNothing = peer?.role === undefined && now.epoch === 1 && sent === undefined;
+  return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
+}
+
+const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: Standing, facts: Facts) => Change>> = {
+  Unknown: (_, { isFirst, isWithoutPeer }) =>
+    isFirst || isWithoutPeer ? { phase: "Active", epoch: 1, isConfirmed: true } : undefined,
+  Promoting: (now, facts) => {
+    if (facts.isPrepared) return { phase: "Active" };
+    // No Promotion wanted the guest here, and the peer wants it back. It has not run, so nothing is sent.
+    return isAsked(now, facts) && facts.isAtRest
+      ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
+      : undefined;
+  },
+  Active: (now, facts) => {
+    const { handover, hasFailed } = facts;
+    const begins = isAsked(now, facts) && handover !== undefined && handover !== now.handover && !hasFailed;
+    return begins ? { phase: "Stopping", handover } : undefined;
+  },
+  Stopping: (now, facts) => giveUp(now, facts) ?? (facts.isAtRest ? { phase: "Sending" } : undefined),
+  Sending: (now, facts) => {
+    const isSent = facts.sent?.handover === now.handover && facts.sent?.epoch === now.epoch;
+    // The point of no return.
+    return giveUp(now, facts) ?? (isSent && facts.isFresh ? { phase: "Releasing", epoch: now.epoch + 1 } : undefined);
+  },
+  Demoting: (_, { isAtRest }) => (isAtRest ? { phase: "Following" } : undefined),
+  Releasing: ({ epoch }, { isAtRest, held }) =>
+    isAtRest && held?.role === "Standby" && held.epoch === epoch ? { phase: "Released" } : undefined,
+  Released: (now, facts) =>
+    facts.peer?.role === "Primary" && facts.peer.epoch === now.epoch
+      ? { phase: "Following", handover: undefined }
+      : take(now, facts),
+  Following: take,
+};
+
+function isAsked({ epoch }: Standing, { peer, isFresh }: Facts): boolean {
+  return isFresh && peer?.role === "Standby" && peer.request !== undefined && peer.epoch === epoch;
+}
+
+function giveUp(_: Standing, { peer, hasFailed }: Facts): Change {
+  return hasFailed || peer?.request === undefined ? { phase: "Active" } : undefined;
+}
+
+/** The peer has given the guest up. Without a Promotion here, it stays stopped. */
+function take({ epoch }: Standing, { peer, held, isFresh }: Facts): Change {
+  if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
+    return undefined;
+  const hasAll = held.snapshotName === (peer.snapshotName ?? held.snapshotName);
+  return hasAll ? { phase: "Promoting", epoch: peer.epoch, handover: undefined } : undefined;
+}

@@ -1,0 +1,128 @@
+/** The status of Mirrors and ClusterPeers, and the GuestMirrors that Mirrors need. Pure. */
+import {
+  type ClusterPeer,
+  type ClusterPeerStatus,
+  DRILL_LABEL,
+  type Finding,
+  findCondition,
+  GUEST_MIRRORS,
+  type Guest,
+  type GuestMirror,
+  hadDisks,
+  isGuestOf,
+  MANAGERS,
+  MIRROR_ANNOTATION,
+  type Mirror,
+  type MirrorStatus,
+} from "../../crds/index.ts";
+import { create, rfc3339, type Write } from "../../kube/index.ts";
+import { conditionsOf } from "../conditions.ts";
+import { counted } from "../counted.ts";
+import { volumesToSend } from "./definition.ts";
+import { isConnected, peerOf, type Site, selects } from "./site.ts";
+
+export const FINALIZER = "quorate.dev/mirror";
+
+type Why = readonly [reason: string, message: string];
+
+export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; writes: Write[] } {
+  const records = new Map(site.guestMirrors.map((record) => [record.metadata.name, record]));
+  const guests = [...site.guests.values()].filter((guest) => selects(mirror, guest));
+  const own = guests.filter((guest) => site.mirrors.find((each) => selects(each, guest)) === mirror);
+  const hasPeer = peerOf(site, mirror) !== undefined;
+  const lacking = own.filter((guest) => hasPeer && !records.has(guest.metadata.name) && hasData(guest));
+  const problems: Why[] = [
+    ...(hasPeer
+      ? []
+      : [
+          [
+            "PeerMissing",
+            `there is no ClusterPeer "${mirror.spec.peerName}"; pair the sites with kubectl quorate peer`,
+          ] as const,
+        ]),
+    ...(mirror.spec.guestNames ?? [])
+      .filter((name) => !site.guests.has(name))
+      .map((name) => ["GuestNotFound", `there is no Guest "${name}"; correct spec.guestNames`] as const),
+    ...guests.flatMap((guest) => {
+      const why = own.includes(guest)
+        ? problemOf(mirror, guest, records.get(guest.metadata.name))
+        : (["Overlap", "an older Mirror has it"] as const);
+      return why === undefined ? [] : [[why[0], `"${guest.metadata.name}": ${why[1]}`] as const];
+    }),
+  ];
+  const times = own.map(({ metadata }) => records.get(metadata.name)?.status?.dataTime ?? "").sort();
+  const well: Why =
+    own.length === 0 ? ["NoGuests", "it selects no guest"] : ["Mirrored", `${counted(own.length, "guest")} mirrored`];
+  const status = {
+    ...shown(site, mirror, problems[0], well),
+    guests: own.length,
+    ...(times[0] && { oldestDataTime: times[0] }),
+  };
+  return { status, writes: lacking.map((guest) => newRecord(mirror, guest)) };
+}
+
+function hasData(guest: Guest): boolean {
+  const { metadata, status } = guest;
+  const isClone = DRILL_LABEL in (metadata.labels ?? {});
+  return (
+    !isClone &&
+    metadata.deletionTimestamp === undefined &&
+    status?.vmid !== undefined &&
+    hadDisks(guest) &&
+    volumesToSend(guest).length > 0
+  );
+}
+
+function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined): Why | undefined {
+  if (record === undefined) return ["NoDisks", "it is mirrored once it has disks, after its first start"];
+  if (
+    record.spec.peerName !== mirror.spec.peerName ||
+    (record.spec.id !== guest.metadata.uid && !isGuestOf(record, guest))
+  )
+    return [
+      "NameTaken",
+      `the GuestMirror of this name is of another guest or peer ("${record.spec.peerName}"); delete it at both sites`,
+    ];
+  const { status, reason = "Pending", message = "it is being set up" } = findCondition(record, "Ready") ?? {};
+  return status === "True" ? undefined : [reason, message];
+}
+
+function newRecord({ spec: { peerName } }: Mirror, { metadata }: Guest): Write {
+  const { namespace = "", name, uid = "", annotations } = metadata;
+  const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? uid };
+  return create(GUEST_MIRRORS, { metadata: { namespace, name, finalizers: [FINALIZER] }, spec }, MANAGERS.mirrors);
+}
+
+/** @param roots of this cluster */
+export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string[]): ClusterPeerStatus {
+  const links = peer.status?.nodes ?? [];
+  const lastContactTime = [peer.status?.lastContactTime, ...links.map((link) => link.lastContactTime)]
+    .filter(Boolean)
+    .sort()
+    .at(-1);
+  const told = links.find(({ name, reason }) => reason !== undefined && site.alive.includes(name));
+  const problem: Why =
+    peer.spec.trustRoots.length === 0
+      ? ["NotTrusted", "spec.trustRoots is empty; pair the sites with kubectl quorate peer"]
+      : told === undefined
+        ? ["NotConnected", "no agent has a connection with the peer; check the addresses at both sites, and port 8474"]
+        : [told.reason ?? "", `${told.name}: ${told.message}`];
+  return {
+    ...shown(site, peer, isConnected(site, peer) ? undefined : problem, [
+      "Connected",
+      "an agent has a connection with the peer",
+    ]),
+    guests: site.guestMirrors.filter(({ spec }) => spec.peerName === peer.metadata.name).length,
+    ...(roots.length > 0 && { localTrustRoots: [...roots] }),
+    ...(lastContactTime && { lastContactTime }),
+  };
+}
+
+function shown({ wallMs }: Site, { metadata, status }: Mirror | ClusterPeer, problem: Why | undefined, well: Why) {
+  const [reason, message] = problem ?? well;
+  const ready: Finding = { type: "Ready", status: problem === undefined ? "True" : "False", reason, message };
+  return {
+    observedGeneration: metadata.generation ?? 0,
+    conditions: conditionsOf([ready], status?.conditions, metadata.generation, rfc3339(wallMs)),
+  };
+}

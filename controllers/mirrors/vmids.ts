@@ -1,0 +1,48 @@
+/** Numbers for standby copies, from this cluster's own. Pure. */
+import { type Guest, type GuestMirror, MANAGERS } from "../../crds/index.ts";
+import type { Write } from "../../kube/index.ts";
+import { allocateVmids, noteUsed, reservedBefore, usedBefore } from "../guests/index.ts";
+import type { Snapshot } from "../runtime/index.ts";
+import { guestOf, type Site } from "./site.ts";
+import { accept } from "./standby.ts";
+
+/** A guest that is refused uses up no number. */
+export function lacksVmid(site: Site, record: GuestMirror): boolean {
+  const { role, vmid } = record.status ?? {};
+  return (
+    role === "Standby" && vmid === undefined && guestOf(site, record) === undefined && "volumes" in accept(site, record)
+  );
+}
+
+/** @returns the numbers by guest, and the writes that must come before any is used. @throws QuorateError UsedVmidsUnreadable */
+export function giveVmids(
+  site: Site,
+  lacking: readonly GuestMirror[],
+  config: Snapshot["config"],
+): { vmids: Map<string, number>; writes: Write[] } {
+  if (lacking.length === 0) return { vmids: new Map(), writes: [] };
+  const guests = [...site.guests.values()];
+  const held = new Set([
+    ...guests.flatMap(({ spec, status }) => [spec.vmid, status?.vmid]),
+    ...site.guestMirrors.map(({ status }) => status?.vmid),
+  ]);
+  const disks = site.inventories.flatMap(({ status }) => status?.disks ?? []);
+  // A record that was made anew goes on with its copies.
+  const kept = ({ spec }: GuestMirror) => disks.find(({ uid, vmid }) => uid === spec.id && !held.has(vmid))?.vmid;
+  const asking = lacking.map(
+    (record) => ({ metadata: record.metadata, spec: { vmid: kept(record) }, status: { nodeName: "" } }) as Guest,
+  );
+  const notes = { cluster: site.cluster, config };
+  const inUse = new Set([...held, ...disks.map(({ vmid }) => vmid)]);
+  const before = new Map([...reservedBefore(notes)].filter(([, vmid]) => !inUse.has(vmid)));
+  const { vmids, used } = allocateVmids(
+    asking,
+    site.cluster.spec.guestIds,
+    [usedBefore(notes), ...inUse].filter(Boolean).join(),
+    before,
+  );
+  const reserved = lacking.flatMap(({ metadata: { name, uid } }) =>
+    vmids.has(name) ? [[uid, vmids.get(name) ?? 0] as const] : [],
+  );
+  return { vmids, writes: noteUsed(used, new Map([...before, ...reserved]), notes, MANAGERS.mirrors) };
+}
