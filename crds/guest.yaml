@@ -1286,6 +1286,8 @@ spec:
                             self.all(a, !has(a.macAddress) || self.exists_one(b, has(b.macAddress) && b.macAddress.lowerAscii() ==
                             a.macAddress.lowerAscii()))
                           message: two interfaces have the same hardware address; give each its own, or leave it out
+                        - rule: self.all(a, !has(a.slot) || self.exists_one(b, has(b.slot) && b.slot == a.slot))
+                          message: two interfaces have the same slot; give each its own, or leave it out
                       items:
                         title: GuestNetwork
                         type: object
@@ -1328,6 +1330,13 @@ spec:
                             type: string
                             enum: [VirtIO, E1000e]
                             description: The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+                          slot:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 31
+                            description: >-
+                              The numbered PCI slot of the card, by which Linux names it: 18 gives ens18. Driver QEMU only. Default: the address in status.hardware, or a free one.
                           vlan:
                             type: integer
                             format: int32

@@ -32,6 +32,7 @@ const PACKAGES = [
   "qemu-utils",
   "ovmf",
   "swtpm",
+  "swtpm-tools",
   "libvirt-daemon",
   "libvirt-daemon-driver-qemu",
   "libvirt-clients",

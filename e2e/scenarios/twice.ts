@@ -45,7 +45,7 @@ function guestOf(pid: string, lab: Lab): string | undefined {
     const isMachine = /^[^\0]*qemu-system[^\0]*\0/.test(command);
     const isContainer = /^[^\0]*lxc-start\0--foreground\0/.test(command) && !isForked(pid, command);
     if (!isMachine && !isContainer) return undefined;
-    const guest = new RegExp(`(?:guest=|\\0-n\\0)(${NAMESPACE}\\.[^,\\0]+)`).exec(command)?.[1];
+    const guest = new RegExp(`(?:guest=(?:quorate-)?|\\0-n\\0)(${NAMESPACE}\\.[^,\\0]+)`).exec(command)?.[1];
     const host = new RegExp(`quorate-lab-${lab.name}[^/]*/(\\w+)`).exec(
       readFileSync(`/proc/${pid}/cgroup`, "utf8"),
     )?.[1];

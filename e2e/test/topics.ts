@@ -133,6 +133,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
   live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
+  libvirt: {
+    about: "domains under a real libvirtd, and one that moves live and fails over",
+    only: ["agent/guests/libvirt/libvirt.host.test.ts", ...labs("libvirt")],
+  },
   "live-mechanics": {
     about: "live moves between two real QEMUs, on btrfs, zfs-fuse and shared storage",
     only: ["agent/migration/mechanics/mechanics.host.test.ts"],

@@ -127,3 +127,13 @@ test("of what a guest agent says, only reachable addresses of the machine's own 
     { seed: 1 },
   );
 });
+
+test("a card with a slot is there, and the other devices stay on the root bus", () => {
+  const networks = [{ name: "lan", slot: 18 }, { name: "dmz" }];
+  const withCards = (cards) => testMachine({ volumes: [{ volume: "root" }], spec: { networks: cards } });
+  const onBridge = ({ devices }) =>
+    devices.filter(({ bus }) => bus !== "PCI").map(({ name, slot }) => `${name} ${slot}`);
+  const first = plan(withCards(networks));
+  assert.deepEqual(onBridge(first), ["network/lan 18"]);
+  assert.deepEqual(onBridge(plan(withCards([{ name: "lan" }, { name: "dmz", slot: 18 }]), first)), ["network/dmz 18"]);
+});

@@ -112,18 +112,27 @@ function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevi
     ...(cloudInit === undefined ? [] : ["seed"]),
   ];
   const wanted = cards.map((name): Wanted => ({ name, kind: "PCI" }));
-  return [...place(wanted, before), ...onControllers];
+  // Only the bridge has slots with numbers. A device that is in the way gets another address.
+  const fixed = networks.flatMap(({ name, slot }): GuestDevice[] =>
+    slot === undefined ? [] : [{ name: `network/${name}`, bus: "PCIBridge", slot }],
+  );
+  const others = before.filter((device) => !fixed.some((address) => isAt(device, address)));
+  return [...place(wanted, [...fixed, ...others], fixed), ...onControllers];
 }
 
-/** A new device goes behind the others while there is room: Linux numbers disks in the order of their addresses. */
-function place(wanted: readonly Wanted[], before: readonly GuestDevice[]): GuestDevice[] {
+/** A new device goes behind the others, but for `fixed` ones, while there is room: Linux numbers disks in the order of their addresses. */
+function place(
+  wanted: readonly Wanted[],
+  before: readonly GuestDevice[],
+  fixed: readonly Address[] = [],
+): GuestDevice[] {
   const placed = wanted.map(({ name, kind }) =>
     before.find((device) => device.name === name && ADDRESSES[kind].some((address) => isAt(device, address))),
   );
   for (const [i, { name, kind }] of wanted.entries()) {
     if (placed[i] !== undefined) continue;
     const isTaken = (address: Address) => placed.some((device) => device !== undefined && isAt(device, address));
-    const all = ADDRESSES[kind];
+    const all = ADDRESSES[kind].filter((address) => !fixed.some((each) => isAt(each, address)));
     const address = all[all.findLastIndex(isTaken) + 1] ?? all.find((each) => !isTaken(each));
     if (address === undefined) throw invalid(`no address is left for ${name}; remove another device`);
     placed[i] = { name, ...address };
