@@ -441,6 +441,12 @@ spec:
                                       - VirtIO
                                       - E1000e
                                     description: 'As spec.machine.networks[].model. Default: the template''s.'
+                                  slot:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 31
+                                    description: 'As spec.machine.networks[].slot. Default: the template''s.'
                                   vlan:
                                     type: integer
                                     format: int32

@@ -2370,6 +2370,10 @@ export interface OverrideNetwork {
    */
   model?: NetworkCardModel;
   /**
+   * As spec.machine.networks[].slot. Default: the template's.
+   */
+  slot?: number;
+  /**
    * As spec.machine.networks[].vlan. Default: the template's.
    */
   vlan?: number;
@@ -2953,6 +2957,11 @@ export interface GuestNetwork {
    * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
    */
   model?: NetworkCardModel;
+  /**
+   * The numbered PCI slot of the card, by which Linux names it: 18 gives ens18. Driver QEMU only. Default: the address
+   * in status.hardware, or a free one.
+   */
+  slot?: number;
   /**
    * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
    * default VLAN.
@@ -3969,6 +3978,11 @@ export interface TemplateNetwork {
    * The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
    */
   model?: NetworkCardModel;
+  /**
+   * The numbered PCI slot of the card, by which Linux names it: 18 gives ens18. Driver QEMU only. Default: the address
+   * in status.hardware, or a free one.
+   */
+  slot?: number;
   /**
    * VLAN of the interface. The guest sees untagged frames. The bridge must have vlan_filtering on. Default: the bridge's
    * default VLAN.

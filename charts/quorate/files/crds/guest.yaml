@@ -450,6 +450,12 @@ spec:
                                       - VirtIO
                                       - E1000e
                                     description: 'As spec.machine.networks[].model. Default: the template''s.'
+                                  slot:
+                                    type: integer
+                                    format: int32
+                                    minimum: 1
+                                    maximum: 31
+                                    description: 'As spec.machine.networks[].slot. Default: the template''s.'
                                   vlan:
                                     type: integer
                                     format: int32
@@ -1335,6 +1341,8 @@ spec:
                             self.all(a, !has(a.macAddress) || self.exists_one(b, has(b.macAddress) && b.macAddress.lowerAscii() ==
                             a.macAddress.lowerAscii()))
                           message: two interfaces have the same hardware address; give each its own, or leave it out
+                        - rule: self.all(a, !has(a.slot) || self.exists_one(b, has(b.slot) && b.slot == a.slot))
+                          message: two interfaces have the same slot; give each its own, or leave it out
                       items:
                         title: GuestNetwork
                         type: object
@@ -1381,6 +1389,14 @@ spec:
                               - VirtIO
                               - E1000e
                             description: The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+                          slot:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 31
+                            description: >-
+                              The numbered PCI slot of the card, by which Linux names it: 18 gives ens18. Driver QEMU only. Default: the address in
+                              status.hardware, or a free one.
                           vlan:
                             type: integer
                             format: int32

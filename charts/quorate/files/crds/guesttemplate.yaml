@@ -241,6 +241,12 @@ spec:
                               - VirtIO
                               - E1000e
                             description: The card that the machine sees. E1000e needs no virtio driver in the guest, and is slower. Default VirtIO.
+                          slot:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 31
+                            description: 'The numbered PCI slot of the card, by which Linux names it: 18 gives ens18. Driver QEMU only. Default: the address in status.hardware, or a free one.'
                           vlan:
                             type: integer
                             format: int32
