@@ -23,53 +23,48 @@ interface Gauge {
   set(labels: Record<string, string>, value: number): void;
 }
 
-function ofGuests(
-  name: string,
-  help: string,
-  value: (record: GuestMirror, wallMs: number) => number,
-  withRole = false,
-): void {
-  gauge(name, help, ["namespace", "guest", "peer", ...(withRole ? ["role"] : [])], (g: Gauge) => {
+const LABELS = ["namespace", "guest", "peer"];
+
+function ofGuests(value: (record: GuestMirror, wallMs: number) => number, withRole = false): (g: Gauge) => void {
+  return (g) => {
     g.reset();
     for (const { clock, caches } of shown)
       for (const record of caches.guestMirrors.list()) {
-        const {
-          metadata: { namespace = "", name: guest },
-          spec,
-          status,
-        } = record;
+        const { metadata, spec, status } = record;
+        const labels = { namespace: metadata.namespace ?? "", guest: metadata.name, peer: spec.peerName };
         const found = value(record, clock.wallMs());
-        if (Number.isFinite(found))
-          g.set({ namespace, guest, peer: spec.peerName, ...(withRole && { role: status?.role ?? "" }) }, found);
+        if (Number.isFinite(found)) g.set({ ...labels, ...(withRole && { role: status?.role ?? "" }) }, found);
       }
-  });
+  };
 }
 
-const hasReason =
-  (...reasons: string[]) =>
-  (record: GuestMirror) =>
-    Number(reasons.includes(findCondition(record, "Ready")?.reason ?? ""));
+function withReason(...reasons: string[]): (g: Gauge) => void {
+  return ofGuests((record) => Number(reasons.includes(findCondition(record, "Ready")?.reason ?? "")));
+}
 
-ofGuests(
+gauge(
   "quorate_mirror_data_age_seconds",
   "Age of the standby's copy of each mirrored guest. Absent before the first copy.",
-  ({ status }, wallMs) => Math.max(0, (wallMs - Date.parse(status?.dataTime ?? "")) / 1000),
-  true,
+  [...LABELS, "role"],
+  ofGuests(({ status }, wallMs) => Math.max(0, (wallMs - Date.parse(status?.dataTime ?? "")) / 1000), true),
 );
-ofGuests(
+gauge(
   "quorate_mirror_late_seconds",
   "For how long that copy has been older than its schedule promises.",
-  (record, wallMs) => Math.max(0, (wallMs - (lateMs(record) ?? wallMs)) / 1000),
+  LABELS,
+  ofGuests((record, wallMs) => Math.max(0, (wallMs - (lateMs(record) ?? wallMs)) / 1000)),
 );
-ofGuests(
+gauge(
   "quorate_mirror_start_held",
   "1 while the guest does not start without a word of its peer or a person.",
-  hasReason("WaitsForPeer"),
+  LABELS,
+  withReason("WaitsForPeer"),
 );
-ofGuests(
+gauge(
   "quorate_mirror_conflict",
   "1 while both sites are the guest's primary, or none is.",
-  hasReason("BothPrimary", "NoPrimary", "NotStopped"),
+  LABELS,
+  withReason("BothPrimary", "NoPrimary", "NotStopped"),
 );
 gauge(
   "quorate_peer_connected",
