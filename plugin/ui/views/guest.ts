@@ -1,5 +1,12 @@
 import { dump } from "js-yaml";
-import { BACKUPS, findCondition, GUEST_SNAPSHOTS, type Guest, RECOVERY_POINTS } from "../../../crds/index.ts";
+import {
+  BACKUPS,
+  findCondition,
+  GUEST_SNAPSHOTS,
+  type Guest,
+  networksOf,
+  RECOVERY_POINTS,
+} from "../../../crds/index.ts";
 import { bytes, until } from "../../age.ts";
 import { notFound } from "../../failures.ts";
 import type { JobReport } from "../../reports.ts";
@@ -38,7 +45,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
     transfersOf(scene),
     eventsOf(scene, ({ regarding }) => isIts(regarding.kind, regarding.name)),
     guest === undefined ? [] : actionsOf(scene, guest, row, why),
-    guest?.spec.machine !== undefined && scene.may(...consoleRights),
+    (guest?.spec.machine ?? guest?.spec.container) !== undefined && scene.may(...consoleRights),
   ]);
   return {
     kind: "guest",
@@ -78,10 +85,11 @@ function guestFacts({ cluster }: Scene, guest: Guest, { size }: GuestRow, { ha }
     Size: size,
     "Load on its host": usage && `${(usage.cpuMillicores / 1000).toFixed(2)} CPU, ${bytes(usage.memoryBytes)}`,
     Disks: spec.volumes?.map(({ name, size, storageName }) => `${name}: ${size} on ${storageName}`).join("\n"),
-    Networks: spec.machine?.networks
-      ?.map(({ name, bridge, vlan }) => joined([`${name}: ${bridge}`, vlan !== undefined && `VLAN ${vlan}`]))
+    Networks: networksOf(spec)
+      .map(({ name, bridge, vlan }) => joined([`${name}: ${bridge}`, vlan !== undefined && `VLAN ${vlan}`]))
       .join("\n"),
-    Image: spec.machine?.image,
+    Image: (spec.machine ?? spec.container)?.image,
+    "Host folders": spec.container?.hostFolders?.map(({ hostPath }) => `${hostPath}, not replicated`).join("\n"),
     Unit: spec.service?.unit,
     HA:
       ha === undefined
