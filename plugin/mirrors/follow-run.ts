@@ -1,0 +1,86 @@
+import { findCondition, GUEST_MIRRORS, type GuestMirror, MIRRORS, type Mirror } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { bytes } from "../age.ts";
+import { clock } from "../command-line.ts";
+import type { Connection } from "../connection.ts";
+import { mirrorReport } from "../mirror-reports.ts";
+import { printerOn } from "../printer.ts";
+import { answered, type WaitFlags } from "../waiting.ts";
+
+/** What keeps a guest from being sent. It also shows for a moment while the sites come to terms. */
+const OBSTACLES =
+  /^(NotAtPeer|RefusedByPeer|NotAccepted|Peer(Missing|NotConnected)|InvalidSchedule|NoNodeFits|NoDisks|NameTaken)$/;
+const OBSTACLE_LASTS_MS = 15_000;
+
+interface Outcome {
+  readonly isSent: boolean;
+  readonly text: string;
+}
+
+export async function guestsOf({ client, namespace }: Connection, mirror: string): Promise<GuestMirror[]> {
+  return (await client.list(GUEST_MIRRORS, { namespace })).items.filter(({ status }) => status?.mirrorName === mirror);
+}
+
+/** Until each guest was sent for this `runNow`, or cannot be. @throws QuorateError RunFailed, NothingSelected */
+export async function followRun(at: Connection, { metadata, spec }: Mirror, { timeout }: WaitFlags): Promise<void> {
+  const { name, generation = 0 } = metadata;
+  const printer = printerOn(process.stdout);
+  const ended = new Map<string, boolean>();
+  const before = new Map((await guestsOf(at, name)).map((guest) => [guest.metadata.name, guest.status]));
+  const obstacleOf = lastingObstacles();
+  await answered(at, { object: `mirror/${name}`, timeout }, async () => {
+    const mirror = await at.client.get(MIRRORS, { namespace: at.namespace, name });
+    if (mirror === undefined) throw new QuorateError("Aborted", `Mirror "${name}" was deleted`);
+    if ((mirror.status?.observedGeneration ?? 0) < generation) return undefined;
+    const count = mirror.status?.guests ?? 0;
+    if (count === 0) throw new QuorateError("NothingSelected", `${name}: ${findCondition(mirror, "Ready")?.message}`);
+    const guests = await guestsOf(at, name);
+    for (const guest of guests.filter((each) => !ended.has(each.metadata.name))) {
+      const outcome = outcomeOf(guest, spec.runNow ?? "", before.get(guest.metadata.name)) ?? obstacleOf(guest);
+      if (outcome === undefined) continue;
+      ended.set(guest.metadata.name, outcome.isSent);
+      printer.line(`${guest.metadata.name}: ${outcome.text}`);
+    }
+    const waiting = guests.filter((guest) => !ended.has(guest.metadata.name));
+    const shown = waiting.find(({ status }) => status?.transfer?.state === "Running") ?? waiting[0];
+    if (shown !== undefined)
+      printer.progress(`${shown.metadata.name}: ${mirrorReport(shown).message ?? "waits for its run"}`);
+    const obstacle = shown === undefined && guests.length < count ? obstacleOf(mirror) : undefined;
+    if (obstacle !== undefined) throw new QuorateError("RunFailed", `${name}: ${obstacle.text}`);
+    return (shown === undefined && guests.length >= count) || undefined;
+  });
+  const failed = [...ended].filter(([, isSent]) => !isSent).map(([guest]) => guest);
+  if (failed.length > 0)
+    throw new QuorateError("RunFailed", `not sent: ${failed.join(", ")}. The Mirror goes on trying`);
+}
+
+function outcomeOf(
+  { spec, status = {} }: GuestMirror,
+  runNow: string,
+  before: GuestMirror["status"],
+): Outcome | undefined {
+  const { role, sent, transfer, dataTime = "" } = status;
+  if (role === "Standby") {
+    // A standby sees no runs, only the time of their data, in whole seconds.
+    const isNew = dataTime !== before?.dataTime && Date.parse(dataTime) > Date.parse(runNow) - 1000;
+    return isNew ? { isSent: true, text: `received from ${spec.peerName}` } : undefined;
+  }
+  if (sent?.runNow === runNow)
+    return { isSent: true, text: `sent ${bytes(sent.bytes ?? 0)}${sent.full ? ", in full" : " of changes"}` };
+  const isNew = before?.transfer?.state !== "Failed" || before.transfer.startTime !== transfer?.startTime;
+  return transfer?.state === "Failed" && isNew
+    ? { isSent: false, text: `${transfer.reason}: ${transfer.message}` }
+    : undefined;
+}
+
+function lastingObstacles(): (object: GuestMirror | Mirror) => Outcome | undefined {
+  const sinceMs = new Map<string, number>();
+  return (object) => {
+    const { reason = "", message } = findCondition(object, "Ready") ?? {};
+    if (!OBSTACLES.test(reason)) return undefined;
+    const key = `${object.metadata.uid} ${reason}`;
+    const since = sinceMs.get(key) ?? clock.elapsedMs();
+    sinceMs.set(key, since);
+    return clock.elapsedMs() - since < OBSTACLE_LASTS_MS ? undefined : { isSent: false, text: `${reason}: ${message}` };
+  };
+}
