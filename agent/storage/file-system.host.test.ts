@@ -5,7 +5,7 @@ import { compare } from "../recovery-points/compare.ts";
 import { replicate, SourceTurns } from "../replication/index.ts";
 import { FIRST_CONTAINER, shell, succeeded, type TestNode, TwoNodes, volumeRef } from "../replication/testing/index.ts";
 import { ConsistentSets } from "../snapshots/index.ts";
-import { type FileSystem, type GuestVolume, stampOfRun } from "./index.ts";
+import { type FileSystem, type GuestVolume, openScratch, removeScratch, stampOfRun } from "./index.ts";
 import { FILE_SYSTEM, IN_KERNEL, listing, makeArchive, OTHER_MAP, ROOT } from "./testing/file-systems.ts";
 import { anyStorage, underTest } from "./testing/under-test.ts";
 
@@ -78,6 +78,24 @@ describe("a new file system", anyStorage, () => {
     }
     for (const _ of [1, 2])
       assert.equal(await list(lab.n1, (await made({ image: archive, mayClone: true })).path), plain);
+  });
+
+  it("has the ACLs of an archive that holds them only as text, or only as extended attributes", async () => {
+    const acls = async (image: string) =>
+      inside(lab.n1, (await made({ image })).path, "getfacl -n srv/data srv/shared");
+    const wanted = await acls(archive);
+    for (const form of ["acls", "xattrs"]) {
+      await shell(lab.n1, `tar --numeric-owner --${form} -C /run/images/tree -cf /run/images/${form} .`);
+      assert.equal(await acls(`/run/images/${form}`), wanted, form);
+    }
+  });
+
+  it("loses nothing in the room for downloads", async () => {
+    const { path } = await made({ image: archive });
+    const scratch = await openScratch(lab.n1.machine.host, underTest.storage, 1);
+    await shell(lab.n1, `cp -a ${path} ${scratch}/root`);
+    assert.equal(await list(lab.n1, `${scratch}/root`), await list(lab.n1, path));
+    await removeScratch(lab.n1.machine.host, underTest.storage, 1);
   });
 
   it("follows a map of several ranges, or none, and belongs to the container's root when it is empty", async () => {
@@ -234,5 +252,14 @@ describe("a replicated file system", anyStorage, () => {
     const { bytes } = await run(lab.n1, lab.n2);
     assert.ok(bytes > 0 && bytes < MIB, `${bytes} bytes`);
     assert.equal(await list(lab.n2, await start(lab.n2, volume, 64 * MIB)), wanted);
+  });
+
+  it("is replicated and taken over while it is full", async () => {
+    const full = next();
+    const { path } = await made({}, full);
+    await inside(lab.n1, path, "for i in $(seq 200); do head -c 256K /dev/urandom >$i && sync $i || break; done");
+    const request = { job: `${full.vmid}-2`, source: "n1", target: "n2", volumes: [full] };
+    for (const _ of [1, 2]) succeeded(await replicate(request, lab.parts(lab.n1, lab.n2)));
+    assert.equal(await list(lab.n2, await start(lab.n2, full)), await list(lab.n1, path));
   });
 });

@@ -14,8 +14,8 @@ export function rangesOf(idMap: IdMap, wanted: "User" | "Group"): IdMap {
 const ALL_IDS: IdMap = [{ containerId: 0, hostId: 0, count: 2 ** 32 - 1 }];
 /** By the first bytes of the archive. */
 const COMPRESSIONS = { "1f8b": "--gzip", fd377a58: "--xz", "28b52ffd": "--zstd" };
-const TAR = [
-  ...["tar", "--extract", "--file=-", "--numeric-owner", "--same-owner", "--same-permissions", "--acls", "--xattrs"],
+const EXTRACT = [
+  ...["--extract", "--same-owner", "--same-permissions", "--xattrs"],
   ...["user.*", "security.capability", "system.posix_acl_*"].map((name) => `--xattrs-include=${name}`),
   ...["--delay-directory-restore", "--warning=no-timestamp", "--warning=no-unknown-keyword"],
 ];
@@ -29,11 +29,16 @@ export async function unpack(host: Host, archive: string, folder: string, idMap 
   const compression = Object.entries(COMPRESSIONS).flatMap(([magic, flag]) => (head.startsWith(magic) ? flag : []));
   using namespace = await userNamespace(host, idMap);
   // Root opens the archive and the folder. The container's root could reach neither.
-  const { stderr, exitCode } = await host.run(
-    "sh",
-    ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`, ...TAR, ...compression],
-    { timeoutMs: COPY_TIMEOUT_MS, exitCodes: [0, 2], maxOutput: 64 * 2 ** 20 },
-  );
+  const inside = ["-c", 'exec "$@" <"$0"', archive, "nsenter", `--user=${namespace.path}`, `--wd=${folder}`];
+  const tar = (...args: string[]) =>
+    host.run("sh", [...inside, "tar", "--file=-", "--numeric-owner", ...compression, ...args], {
+      timeoutMs: COPY_TIMEOUT_MS,
+      exitCodes: [0, 2],
+      maxOutput: 2 ** 28,
+    });
+  // An archive has its ACLs as text, or only as extended attributes. With --acls, tar would remove the latter.
+  const hasTextAcls = /^\S{10}\+/m.test((await tar("--list", "--verbose", "--acls")).stdout);
+  const { stderr, exitCode } = await tar(...EXTRACT, ...(hasTextAcls ? ["--acls"] : []));
   const said = stderr.split("\n").filter(Boolean);
   const faults = said.filter((line) => !HARMLESS.test(line));
   if (faults.some((line) => /: (Disk quota exceeded|No space left on device)$|: Wrote only \d+ of/.test(line)))
