@@ -86,6 +86,11 @@ export class BtrfsCli {
     await this.host.run("btrfs", ["qgroup", "limit", "none", path], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
   }
 
+  /** Before Linux 6.11, the quota group of a snapshot outlasts it, and each run would leave one. This is no reason to fail. */
+  async removeStaleQuotas(path: string): Promise<void> {
+    await this.#run("btrfs", "qgroup", "clear-stale", path).catch(() => {});
+  }
+
   /** Where the file system of the path is mounted, and the rest of the path. */
   async mountOf(path: string): Promise<{ mountpoint: string; below: string }> {
     const real = (await this.#run("realpath", "-e", "--", path)).trimEnd();

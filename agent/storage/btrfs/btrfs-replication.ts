@@ -133,6 +133,7 @@ export class BtrfsReplication implements ReplicationStorage {
       return [{ ...version, heldBy }];
     };
     await this.#volume(id).change((record) => ({ ...record, versions: record.versions.flatMap(rest) }));
+    if ((await this.#volume(id).read())?.isFileSystem) await this.#btrfs.removeStaleQuotas(this.#path);
     return { kept };
   }
 
