@@ -8,7 +8,9 @@ import { digestOf, quickRepository, STORAGES } from "../../agent/backups/testing
 import { SourceTurns } from "../../agent/replication/index.ts";
 import { nodeSnapshots, readJournal } from "../../agent/snapshots/index.ts";
 import { Storages } from "../../agent/storage/index.ts";
+import { listing, makeArchive, UNPRIVILEGED } from "../../agent/storage/testing/file-systems.ts";
 import { btrfsMissing, type StorageHost, startBtrfsNode } from "../../agent/storage/testing/index.ts";
+import { openStorage } from "../../agent/storage/testing/open-storage.ts";
 import { agentClient, controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
 import { Controllers } from "../../controllers/controllers.ts";
 import { applyAll } from "../../controllers/membership/testing/index.ts";
@@ -289,6 +291,38 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     assert.match(findCondition(await waiting(), "Ready")?.message ?? "", /n2, the node of Guest "web", is lost/);
     await setStatus("web", { nodeName: node });
     isMoving = false;
+  });
+
+  it("have the files of a container, which come back in place and as a new guest", async () => {
+    const { host } = machine;
+    const held = ["root", "data"].map((name) => ({ name, storageName: "tank", size: "16Mi" }));
+    const spec = {
+      resources: guestSpec.resources,
+      container: {},
+      volumes: [held[0], { ...held[1], mountPath: "/srv" }],
+    };
+    await applyAll(plane, namespace, [{ kind: "Guest", metadata: { name: "box" }, spec }]);
+    const guest = (await admin.get(GUESTS, { namespace, name: "box" }))?.metadata.uid ?? "";
+    const options = { sizeBytes: 2 ** 24, image: await makeArchive(host), guest, fileSystem: UNPRIVILEGED };
+    const storage = openStorage(host, { ...STORAGES.Btrfs, path: "/srv/tank" });
+    for (const { name: volume } of held) await storage.ensureVolume({ vmid: 200, volume }, options);
+    await setStatus("box", { nodeName: node, lastNodeName: node, vmid: 200, volumes: held });
+    const listings = (vmid: number) =>
+      Promise.all(held.map(({ name }) => listing(host, `/srv/tank/vm-${vmid}-${name}/live`)));
+    await sh("rm -r /srv/tank/vm-200-data/live/bin");
+    const wanted = await listings(200);
+    await plugin("create", "box", "--store", "vault");
+    const name = (await backups()).find(({ spec }) => spec.guestName === "box")?.metadata.name ?? "";
+
+    await sh("cd /srv/tank; rm -r vm-200-root/live/srv; touch vm-200-data/live/later");
+    await plugin("restore", name, "--in-place");
+    assert.deepEqual(await listings(200), wanted);
+
+    const restored = plugin("restore", name, "--as", "crate");
+    await Promise.race([restored, until("the Guest", () => admin.get(GUESTS, { namespace, name: "crate" }))]);
+    await setStatus("crate", { nodeName: node, vmid: 201 });
+    await restored;
+    assert.deepEqual(await listings(201), wanted);
   });
 
   it("fail when the repository is gone, and no empty one takes its place", async () => {

@@ -36,17 +36,28 @@ export const kernelZfs = {
   skip: underTest.missing || (!underTest.isKernelZfs && "needs ZFS in the kernel: make test-long"),
 };
 
-/** @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands */
+/** @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands and plain files */
 export function hostAt(reach: StorageHost["reach"]): Host {
   if (typeof reach === "number") return podHost(reach);
-  const here = localHost();
+  const [here, timeoutMs] = [localHost(), 60_000];
   const line = (...words: string[]) => [...reach, "exec", ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)];
-  const commands: Pick<Host, "run" | "spawn" | "readFile"> = {
+  const commands: Pick<Host, "run" | "spawn" | "readFile" | "writeFileAtomic" | "removeFile"> & {
+    folders: Partial<Host["folders"]>;
+  } = {
     run: (command, args, options) => here.run("ssh", line(command, ...args), options),
     spawn: (command, args, options) => here.spawn("ssh", line(command, ...args), options),
     readFile: async (path) => {
-      const { stdout, exitCode } = await commands.run("cat", [path], { timeoutMs: 60_000, exitCodes: [0, 1] });
+      const { stdout, exitCode } = await commands.run("cat", [path], { timeoutMs, exitCodes: [0, 1] });
       return exitCode === 0 ? Buffer.from(stdout) : undefined;
+    },
+    writeFileAtomic: async (path, input, { mode }) =>
+      void (await commands.run("install", ["-D", "-m", mode.toString(8), "/dev/stdin", path], { timeoutMs, input })),
+    removeFile: async (path) => void (await commands.run("rm", ["-f", path], { timeoutMs })),
+    folders: {
+      list: async (path) =>
+        (await commands.run("ls", ["-A", path], { timeoutMs, exitCodes: [0, 2] })).stdout.split("\n").filter(Boolean),
+      make: async (path, mode) =>
+        void (await commands.run("mkdir", ["-p", "-m", mode.toString(8), path], { timeoutMs })),
     },
   };
   return commands as Host;

@@ -49,11 +49,10 @@ async function examineFileSystem(
   const [quota = 0, referenced = 0] = await zfs.numbers(dataset, "refquota", "referenced");
   const sizeBytes = quota || referenced;
   const folder = own.get("mountpoint")?.value ?? "";
-  if (own.get("mounted")?.value !== "yes") {
-    // An adoption that was interrupted has come past these checks.
-    if (isFileSystem(own)) return { sizeBytes, pids: [] };
+  // An adoption that was interrupted has come past the other checks.
+  if (isFileSystem(own)) return { sizeBytes, pids: [] };
+  if (own.get("mounted")?.value !== "yes")
     throw new QuorateError("DataMissing", `${dataset} is not mounted; mount it: zfs mount ${dataset}`);
-  }
   const [child] = [...(await zfs.datasets(dataset, 1))].filter((name) => name !== dataset);
   if (child !== undefined)
     throw new QuorateError("UnexpectedChildren", `${child} would not be replicated with ${dataset}; rename it`);
