@@ -35,7 +35,7 @@ export function showOpenPoint({ metadata: { name, namespace }, spec, status = {}
     ...(difference === undefined ? [] : [`${bytes(difference.bytes)} were changed after the last common snapshot`]),
     ...ranges.map((range) => `  ${bytes(range.bytes).padStart(8)} at byte ${range.offset}`),
     ...(rest > 0 ? [`  ${bytes(rest).padStart(8)} further on`] : []),
-    `On ${spec.location.node}, as read-only raw images:`,
+    `On ${spec.location.node}, read-only (raw images, or the folders of a container):`,
     `  the disk that is kept:    ${path}`,
     ...(basePath === undefined ? [] : [`  the last common snapshot: ${basePath}`]),
     `It does not expire while it is open. When you are done: kubectl quorate recovery-points close ${name} -n ${namespace}\n`,
