@@ -80,25 +80,28 @@ function freeTarget(devices: Tag, { volumes }: DomainGuest, bus: string): string
 function fillVolume(disk: Tag, { volume }: VolumeDefinition, disks: readonly Disk[]): void {
   const active = disks.find((each) => each.volume === volume);
   if (active === undefined) throw invalid(`volume "${volume}" has nothing on the host`);
-  const { path, direct, device } = active;
-  disk.attributes.type = device === undefined ? "file" : "block";
+  const { direct } = active;
   disk.remove(disk.all("backingStore", "auth", "encryption", "mirror", "transient"));
   // Flushes must reach the volume. A failed write pauses the machine and is repeated, so a full pool damages no file system.
   const how = { name: "qemu", type: "raw", cache: direct ? "none" : "writeback", error_policy: "stop" };
   const { attributes } = disk.ensure("driver");
   Object.assign(attributes, { discard: "unmap", ...attributes, ...how, ...(!direct && { io: "threads" }) });
-  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a migration's target.
-  if (device === undefined) disk.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
-  else disk.set("source", { dev: path });
+  setSource(disk, active);
   disk.set("alias", { name: `ua-volume-${volume}` });
 }
 
+export function setSource(drive: Tag, { path, device }: Pick<Disk, "path" | "device">): void {
+  drive.attributes.type = device === undefined ? "file" : "block";
+  // libvirt would note the file's owner in attributes that travel with the copies, and take a shared file from a migration's target.
+  if (device === undefined) drive.set("source", { file: path }, new Tag("seclabel", { model: "dac", relabel: "no" }));
+  else drive.set("source", { dev: path });
+}
+
 function fillImage(disk: Tag, alias: string, file: string | undefined): void {
-  disk.attributes.type = "file";
   disk.add("driver", { name: "qemu", type: "raw" });
   disk.add("readonly");
   disk.add("alias", { name: `ua-${alias}` });
-  if (file !== undefined) disk.add("source", { file }, new Tag("seclabel", { model: "dac", relabel: "no" }));
+  if (file !== undefined) setSource(disk, { path: file });
 }
 
 /** libvirt would choose another address at each start. */

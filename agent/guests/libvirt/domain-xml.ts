@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { type MachineAccelerator, stateVolumes } from "../../../crds/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
 import { checkDefinition, type Uefi } from "../qemu/index.ts";
-import { type Backends, fillDevices, hostDevices } from "./domain-devices.ts";
+import { type Backends, fillDevices, hostDevices, setSource } from "./domain-devices.ts";
 import { type DomainGuest, domainName } from "./shape.ts";
 import { Tag } from "./xml.ts";
 
@@ -54,7 +54,7 @@ export function fillDomain(domain: Tag, guest: DomainGuest, setup: DomainSetup):
   fillBoot(domain, guest, setup);
   const used = hostDevices(domain.ensure("devices"), guest);
   fillDevices(domain, guest, setup);
-  const args = [...padding(domain, setup), ...(setup.isIncoming ? ["-incoming", "defer"] : [])];
+  const args = [...padding(domain, setup), ...variablesOf(setup), ...(setup.isIncoming ? ["-incoming", "defer"] : [])];
   if (args.length > 0)
     domain.add("commandline", { xmlns: QEMU_NAMESPACE }, ...args.map((value) => new Tag("arg", { value })));
   return used;
@@ -80,11 +80,15 @@ function fillBoot(domain: Tag, { name, spec }: DomainGuest, { uefi, disks, isInc
   os.attributes.firmware = undefined;
   os.remove(os.all("firmware"));
   os.set("loader", { readonly: "yes", type: "pflash", secure: uefi.needsSmm ? "yes" : "no" }, uefi.code);
-  // The volume is larger than the variables.
-  const slices = new Tag("slices", {}, new Tag("slice", { type: "storage", offset: 0, size: uefi.variablesBytes }));
-  const [type, key] = variables.device === undefined ? ["file", "file"] : ["block", "dev"];
-  os.set("nvram", { type }, new Tag("source", { [key]: variables.path }, slices));
+  setSource(os.set("nvram"), variables);
   if (uefi.needsSmm) domain.ensure("features").set("smm", { state: "on" });
+}
+
+/** The volume is larger than the variables, and libvirt cannot give the firmware a part of a file. */
+function variablesOf({ uefi }: DomainSetup): string[] {
+  if (uefi === undefined) return [];
+  const node = { driver: "raw", "node-name": "uefi-vars", size: uefi.variablesBytes, file: "libvirt-pflash1-storage" };
+  return ["-blockdev", JSON.stringify(node), "-machine", "pflash1=uefi-vars"];
 }
 
 /** libvirt rounds memory to MiB, so the machine gets another block of it. */
