@@ -37,6 +37,7 @@ export function addImporting(top: Command): void {
     .option("--storage <name>", "the storage of the Cluster for its volumes [guests]", labelOf)
     .option("--node <name>", "the node that gets it [the least loaded one]", objectName)
     .option("--vmid <number>", "its number; with --node, its zvols are adopted in place [a free one]", vmidOf)
+    .option("--driver <name>", "qemu, or libvirt to keep its XML [libvirt if fields cannot say all]", driverOf)
     .action(async (file: string, options: object, command: Command) => {
       const [{ importLibvirt }, { readTextFile }] = await Promise.all([import("./libvirt.ts"), import("./files.ts")]);
       show(importLibvirt(file, await readTextFile(file), options), command);
@@ -60,6 +61,11 @@ function addOva(importing: Command): void {
       const place = { ...connectTo(command.optsWithGlobals()), clock, signal: new AbortController().signal };
       for (const notice of await createOva(place, file, options, printerOn(process.stdout))) tellProblem(notice);
     });
+}
+
+function driverOf(text: string): string {
+  if (/^(qemu|libvirt)$/i.test(text)) return text.toLowerCase();
+  throw new InvalidArgumentError("use qemu or libvirt.");
 }
 
 function bridgeOf(text: string): string {

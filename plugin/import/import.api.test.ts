@@ -38,12 +38,15 @@ describe("the API server takes what an import prints", { skip: whyNoControlPlane
       "lab",
     );
     assert.match(stdout, /namespace: lab\n.*timeZone: Europe\/Berlin/s);
-    assert.match(stderr, /^5 machines are taken over/m);
+    assert.match(stderr, /^7 guests are taken over/m);
     await takes(stdout);
     await takes(yamlOf(imported(VERSION_9).manifests));
   });
 
-  it("of libvirt", async () => takes((await plugin("libvirt", join(TESTDATA, "libvirt-domain.xml"))).stdout));
+  it("of libvirt", async () => {
+    for (const driver of ["qemu", "libvirt"])
+      await takes((await plugin("libvirt", join(TESTDATA, "libvirt-domain.xml"), "--driver", driver)).stdout);
+  });
 
   if (LONG)
     it("of damaged trees", () =>

@@ -18,12 +18,15 @@ export interface LibvirtOptions {
   readonly storage?: string;
   readonly node?: string;
   readonly vmid?: number;
+  /** Default: libvirt if the domain has what fields cannot say. */
+  readonly driver?: "qemu" | "libvirt";
 }
 
 interface Domain extends LibvirtOptions {
   readonly name: string;
   /** `dev` of each `<os><boot>`. */
   readonly boots: readonly string[];
+  readonly isQ35: boolean;
   readonly notices: Notices;
 }
 
@@ -31,6 +34,22 @@ interface Drive {
   readonly element: Element;
   readonly path: string;
   readonly isCd: boolean;
+}
+
+/** For a domain that keeps its XML, in which the driver finds each volume by the target of its disk. */
+export function keptDisks(devices: Element, domain: Domain): object[] {
+  const disks = devices.all("disk").filter(({ attributes: { device = "disk" } }) => device === "disk");
+  const drives = disks.flatMap((element) => driveOf(element, domain.notices) ?? []);
+  return named(drives).map(([disk, name]) => {
+    if (name !== disk.element.of("target").dev)
+      domain.notices.add(disk.element.place, `the disk becomes the volume ${name}; write that as dev of its <target>`);
+    return contentOf(disk, name, domain);
+  });
+}
+
+function named(drives: readonly Drive[]): [Drive, string][] {
+  const wanted = ({ element }: Drive) => ({ wanted: (element.of("target").dev ?? "").slice(0, 6), fallback: "disk" });
+  return [...uniqueNames(drives, 12, wanted)];
 }
 
 export function devicesOf(
@@ -44,12 +63,6 @@ export function devicesOf(
     notices.add(element.place, `left out: a machine has at most ${MAX_CD_DRIVES} CD drives`);
   const order = bootOrderOf(disks, cds, domain.boots);
   const bootOrder = (drive: Drive) => order.indexOf(drive) + 1 || undefined;
-  const named = (some: Drive[]) => [
-    ...uniqueNames(some, 12, ({ element }) => ({
-      wanted: (element.of("target").dev ?? "").slice(0, 6),
-      fallback: "disk",
-    })),
-  ];
   const volumes = named(disks).map(([disk, name]) => ({ ...volumeOf(disk, name, domain), bootOrder: bootOrder(disk) }));
   const cdDrives = named(cds).map(([cd, name]) => {
     const image = imageOfIso(cd.path);
@@ -60,11 +73,10 @@ export function devicesOf(
     return { name, image, bootOrder: bootOrder(cd) };
   });
   const others = devices.all("channel", "serial", "console");
-  const isAgent = (channel: Element) => channel.of("target").name === "org.qemu.guest_agent.0";
   for (const other of others)
     if (
       other.name === "channel"
-        ? !isAgent(other)
+        ? !isAgentChannel(other)
         : other.attributes.type !== "pty" || (other.of("target").port ?? "0") !== "0"
     )
       notices.add(
@@ -73,10 +85,14 @@ export function devicesOf(
       );
   return {
     volumes,
-    agent: others.some(isAgent) ? "Enabled" : undefined,
-    networks: networksOf(devices, notices),
+    agent: others.some(isAgentChannel) ? "Enabled" : undefined,
+    networks: networksOf(devices, domain),
     cdDrives,
   };
+}
+
+export function isAgentChannel(channel: Element): boolean {
+  return channel.of("target").name === "org.qemu.guest_agent.0";
 }
 
 function driveOf(element: Element, notices: Notices): Drive | undefined {
@@ -99,15 +115,27 @@ function bootOrderOf(disks: readonly Drive[], cds: readonly Drive[], boots: read
   return [...new Set(boots)].flatMap((kind) => (kind === "hd" ? disks : kind === "cdrom" ? cds : []).slice(0, 1));
 }
 
-function volumeOf(
+function volumeOf(drive: Drive, name: string, domain: Domain): object {
+  const { element } = drive;
+  const { bus = "ide" } = element.of("target");
+  if (!["virtio", "scsi", "sata"].includes(bus))
+    domain.notices.add(
+      element.place,
+      `the disk moves from ${quoted(bus)} to SATA; the guest must boot with its AHCI driver`,
+    );
+  const content = contentOf(drive, name, domain);
+  element.all("driver", "address", "alias", "backingStore", "boot");
+  for (const { name, place } of element.unread())
+    domain.notices.add(place, `<${name}> of a disk is not taken over; check that the machine can do without it`);
+  return { ...content, bus: bus === "virtio" ? undefined : bus === "scsi" ? "SCSI" : "SATA" };
+}
+
+function contentOf(
   { element, path }: Drive,
   name: string,
   { storage = "guests", vmid, name: guest, notices }: Domain,
 ): object {
   const say = (text: string) => notices.add(element.place, text);
-  const { bus = "ide" } = element.of("target");
-  if (!["virtio", "scsi", "sata"].includes(bus))
-    say(`the disk moves from ${quoted(bus)} to SATA; the guest must boot with its AHCI driver`);
   const [, zvol] = /^\/dev\/zvol\/(.+)$/.exec(path) ?? [];
   const isAdopted = zvol !== undefined && vmid !== undefined && (element.of("driver").type ?? "raw") === "raw";
   const image = isAdopted ? undefined : `${guest}-${name}`;
@@ -124,25 +152,17 @@ function volumeOf(
   say(
     `a domain does not say how large a disk is; write the capacity that virsh domblkinfo shows into the size of volume ${name}`,
   );
-  element.all("driver", "address", "alias", "backingStore", "boot");
-  for (const { name, place } of element.unread())
-    notices.add(place, `<${name}> of a disk is not taken over; check that the machine can do without it`);
-  return {
-    name,
-    storageName: storage,
-    size: "1Mi",
-    bus: bus === "virtio" ? undefined : bus === "scsi" ? "SCSI" : "SATA",
-    image,
-  };
+  return { name, storageName: storage, size: "1Mi", image };
 }
 
-function networksOf(devices: Element, notices: Notices): object[] {
+function networksOf(devices: Element, { notices, isQ35 }: Domain): object[] {
   const networks: {
     name: string;
     bridge: string;
     macAddress: string | undefined;
     model: string | undefined;
     vlan: number | undefined;
+    slot: number | undefined;
   }[] = [];
   for (const [index, card] of devices.all("interface").entries()) {
     const say = (text: string) => notices.add(card.place, text);
@@ -170,11 +190,23 @@ function networksOf(devices: Element, notices: Notices): object[] {
       say(`the ${quoted(model)} becomes an E1000e, which the guest sees as a new card; give it its address again`);
     const macAddress = isMacAddress(mac) && !networks.some((other) => other.macAddress === mac) ? mac : undefined;
     if (macAddress === undefined) say("the card has no MAC address of its own, and gets a new one");
-    if (networks.length === 0) say(INTERFACE_NAMES);
-    card.all("address", "alias", "target", "driver");
+    // On the root bus of an i440fx, Linux names a card by its slot.
+    const address = card.of("address");
+    const at = !isQ35 && Number(address.bus) === 0 && Number(address.function ?? 0) === 0 ? Number(address.slot) : 0;
+    const slot =
+      Number.isInteger(at) && at >= 1 && at <= 31 && !networks.some((other) => other.slot === at) ? at : undefined;
+    if (slot === undefined) say(`${INTERFACE_NAMES}, or import with --driver libvirt`);
+    card.all("alias", "target", "driver");
     for (const { name, place } of card.unread())
       notices.add(place, `<${name}> of a card is not taken over; check that the machine can do without it`);
-    networks.push({ name: `net${index}`, bridge, macAddress, model: isVirtio ? undefined : "E1000e", vlan: tags[0] });
+    networks.push({
+      name: `net${index}`,
+      bridge,
+      macAddress,
+      model: isVirtio ? undefined : "E1000e",
+      vlan: tags[0],
+      slot,
+    });
   }
   return networks;
 }

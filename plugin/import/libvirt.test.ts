@@ -65,6 +65,7 @@ it("units, entities, orders on devices and devices of the host", () => {
       .replace("<target dev='vdb' bus='virtio'/>", "<target dev='hdb' bus='ide'/><boot order='1'/>")
       .replace("<acpi/>", "<hyperv/>")
       .replace("<memballoon", "<hostdev type='pci'/><memballoon"),
+    { driver: "qemu" },
   );
   assert.deepEqual(
     [metadata.annotations, spec.resources.memory, spec.machine.operatingSystem],
@@ -80,6 +81,32 @@ it("units, entities, orders on devices and devices of the host", () => {
   assert.match(told, /<hostdev> is not taken over/);
 });
 
+it("a card of an i440fx keeps its slot, and with it its name", () => {
+  const { spec, told } = of(
+    DOMAIN.replace("pc-q35-7.2", "pc").replace("bus='0x01' slot='0x00'", "bus='0x00' slot='0x03'"),
+  );
+  assert.deepEqual(
+    spec.machine.networks.map(({ slot }) => slot),
+    [3, undefined],
+  );
+  assert.deepEqual(told.match(/^d.xml:\d+(?=: the card gets another PCI address)/gm), ["d.xml:55"]);
+});
+
+it("a domain with what fields cannot say keeps its XML, and with a device of the host its node", () => {
+  const { spec, told } = of(DOMAIN.replace("<memballoon", "<hostdev type='pci'/><memballoon"), { node: "n1" });
+  const kept = { driver: "Libvirt", xml: "ledger-2.xml", agent: "Enabled", firmware: "UEFI", tpm: "Enabled" };
+  assert.deepEqual(spec.machine, { ...kept, nodeNames: ["n1"] });
+  assert.deepEqual(
+    spec.volumes.map(({ name, image }) => `${name} ${image}`),
+    ["vda ledger-2-vda", "vdb ledger-2-vdb"],
+  );
+  for (const line of [/^d.xml:65: <hostdev> has no field/m, /images\/ledger-2.xml/, /virsh undefine/])
+    assert.match(told, line);
+  assert.doesNotMatch(told, /<graphics>|no NAT/);
+  assert.deepEqual(of(DOMAIN.replace("<os ", "<cputune/><os "), { node: "n1" }).spec.machine, kept);
+  assert.deepEqual(of(DOMAIN, { driver: "libvirt" }).spec.machine, kept);
+});
+
 it("what is no domain is refused with its line", () => {
   assert.throws(() => of(DOMAIN.replace("</os>", "")), /d.xml:\d+: not XML/);
   assert.throws(() => of("<network/>"), /d.xml:1: not one <domain>/);
@@ -88,14 +115,17 @@ it("what is no domain is refused with its line", () => {
 });
 
 it("a damaged domain gives a valid Guest, or is refused", () => {
-  const holds = (text) => {
+  const holds = (text, driver) => {
     try {
-      const { told: _, ...guest } = of(text);
+      const { told: _, ...guest } = of(text, { driver });
       assert.deepEqual(validate("Guest", guest), []);
     } catch (error) {
       if (error.reason !== "InvalidFile") throw error;
     }
   };
   const values = /<\/?[\w:]+|\s+[\w:]+='|'|\s*\/?>\s*/;
-  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), holds), { numRuns: LONG ? 1000 : 50 });
+  const drivers = fc.constantFrom(undefined, "libvirt");
+  fc.assert(fc.property(damaged(DOMAIN, new RegExp(`(?:${values.source})+`)), drivers, holds), {
+    numRuns: LONG ? 1000 : 50,
+  });
 });

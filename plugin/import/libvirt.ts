@@ -1,7 +1,8 @@
-/** A domain of libvirt as a Guest with the driver QEMU. Pure. */
+/** A domain of libvirt as a Guest: with the driver QEMU, or else with its XML. Pure. */
 import { QuorateError } from "../../lib/errors.ts";
 import { usageError } from "../failures.ts";
-import { devicesOf, type LibvirtOptions } from "./libvirt-devices.ts";
+import { devicesOf, isAgentChannel, keptDisks, type LibvirtOptions } from "./libvirt-devices.ts";
+import { beyondFields } from "./libvirt-fallback.ts";
 import {
   isCpuModel,
   isUuid,
@@ -22,7 +23,8 @@ import { type Element, parseXml } from "./xml.ts";
 export function importLibvirt(file: string, text: string, options: LibvirtOptions): Imported {
   if (options.vmid !== undefined && options.node === undefined)
     throw usageError("--vmid adopts zvols in place, and needs the node that has them; add --node");
-  const domain = parseXml(file, text, "domain", "give what virsh dumpxml --inactive prints");
+  const parse = () => parseXml(file, text, "domain", "give what virsh dumpxml --inactive prints");
+  const domain = parse();
   const notices = new Notices();
   const os = domain.one("os");
   const type = os?.one("type");
@@ -32,17 +34,68 @@ export function importLibvirt(file: string, text: string, options: LibvirtOption
   const wanted = domain.one("name");
   const name = labelOf(wanted?.text ?? "", MAX_GUEST_NAME) || "domain";
   if (name !== wanted?.text) notices.add((wanted ?? domain).place, `${quoted(wanted?.text ?? "")} becomes ${name}`);
-  if (!board.includes("q35")) notices.add(type.place, `${quoted(board)} is not taken over: ${OTHER_BOARD}`);
   const devices = domain.one("devices") ?? domain;
   const boots = os.all("boot").map(({ attributes }) => attributes.dev ?? "");
-  const { volumes, ...hardware } = devicesOf(devices, { ...options, name, boots, notices });
+  const context = { ...options, name, boots, notices, isQ35: board.includes("q35") };
+  const { ofHost, others } = beyondFields(parse());
+  const isKept = options.driver === undefined ? ofHost.length + others.length > 0 : options.driver === "libvirt";
+  const { volumes, ...hardware } = isKept ? { volumes: keptDisks(devices, context) } : devicesOf(devices, context);
   if (volumes.length === 0 || volumes.length > MAX_VOLUMES)
     throw refusal(
       devices,
       `the domain has ${volumes.length} disks that can be taken over, and needs 1 to ${MAX_VOLUMES}`,
     );
-  const tpm = devices.one("tpm");
+  const tpm = devices.all("tpm").find((each) => !isKept || each.of("backend").type === "emulator");
   if (tpm !== undefined) notices.add(tpm.place, TPM_STATE);
+  const state = { ...firmwareOf(os, notices), tpm: tpm && "Enabled" };
+  const spec = { vmid: options.vmid, initialNodeName: options.node, source: { importedFrom: "libvirt" } };
+  const resources = resourcesOf(domain, notices, isKept);
+  const texts = domain.all("title", "description").map((each) => each.text);
+  const notes = notices.notes(domain.place, texts.join("\n\n"));
+  const machine = isKept
+    ? { ...keptMachine(domain, ofHost, others, context), ...state }
+    : { ...plainMachine(domain, os, type, notices), ...state, ...hardware };
+  const storage =
+    options.storage === undefined ? ['The volumes are on the storage "guests"; name yours with --storage.'] : [];
+  const release = isKept
+    ? "removed its definition (virsh undefine --keep-nvram)"
+    : "turned off its autostart (virsh autostart --disable)";
+  const next = `${name} gets no node and starts nothing until you have shut it down, ${release}, and confirmed that: kubectl quorate adopt ${name}`;
+  return {
+    manifests: [{ kind: "Guest", name, notes, spec: { ...spec, resources, volumes, machine } }],
+    notices: [...notices.lines(), ...storage, next],
+  };
+}
+
+/** The driver Libvirt runs the file as it is. */
+function keptMachine(
+  domain: Element,
+  ofHost: readonly Element[],
+  others: readonly Element[],
+  { name, node, notices }: LibvirtOptions & { name: string; notices: Notices },
+): object {
+  const because = "has no field in a Guest, so libvirt goes on running the domain; --driver qemu leaves it out";
+  for (const { name, place } of [...ofHost, ...others]) notices.add(place, `<${name}> ${because}`);
+  if (ofHost[0] !== undefined)
+    notices.add(
+      ofHost[0].place,
+      "it is of the host, so the guest runs only on the nodes in machine.nodeNames; list those that have it there",
+    );
+  notices.add(
+    domain.place,
+    `as root, copy this file to /var/lib/quorate/images/${name}.xml on each node that may run the guest (docs/libvirt.md)`,
+  );
+  const channels = domain.one("devices")?.all("channel") ?? [];
+  return {
+    ...{ driver: "Libvirt", xml: `${name}.xml`, nodeNames: ofHost.length > 0 && node ? [node] : undefined },
+    agent: channels.some(isAgentChannel) ? "Enabled" : undefined,
+  };
+}
+
+/** Call it last: it tells of all that nobody has read. */
+function plainMachine(domain: Element, os: Element, type: Element, notices: Notices): object {
+  const { machine: board = "pc" } = type.attributes;
+  if (!board.includes("q35")) notices.add(type.place, `${quoted(board)} is not taken over: ${OTHER_BOARD}`);
   const uuid = domain.one("uuid");
   const dashed = uuid?.text.toLowerCase().replace(/^(.{8})-?(.{4})-?(.{4})-?(.{4})-?(.{12})$/, "$1-$2-$3-$4-$5") ?? "";
   if (uuid !== undefined && !isUuid(dashed)) notices.add(uuid.place, "not a UUID, so the machine gets a new one");
@@ -51,19 +104,8 @@ export function importLibvirt(file: string, text: string, options: LibvirtOption
     operatingSystem: isWindows(domain, notices) ? "Windows" : undefined,
     cpuModel: cpuModelOf(domain.one("cpu"), notices),
     machineType: /^pc-q35-[0-9]{1,3}\.[0-9]{1,3}$/.exec(board)?.[0],
-    ...firmwareOf(os, notices),
-    tpm: tpm && "Enabled",
-    ...hardware,
   };
-  const spec = { vmid: options.vmid, initialNodeName: options.node, source: { importedFrom: "libvirt" } };
-  const resources = resourcesOf(domain, notices);
-  const notes = notices.notes(
-    domain.place,
-    domain
-      .all("title", "description")
-      .map((each) => each.text)
-      .join("\n\n"),
-  );
+  const devices = domain.one("devices") ?? domain;
   // Every machine has these, or they only place other devices.
   devices.all("emulator", "controller", "input", "memballoon", "rng", "panic", "watchdog");
   domain.all("on_poweroff", "on_reboot", "on_crash", "pm", "resource", "genid");
@@ -72,16 +114,10 @@ export function importLibvirt(file: string, text: string, options: LibvirtOption
       place,
       `<${name}> is not taken over; ${(Object.hasOwn(ADVICE, name) && ADVICE[name]) || "a Guest has no such setting, so check that the machine can do without it"}`,
     );
-  const storage =
-    options.storage === undefined ? ['The volumes are on the storage "guests"; name yours with --storage.'] : [];
-  const next = `${name} gets no node and starts nothing until you have shut it down, turned off its autostart (virsh autostart --disable), and confirmed that: kubectl quorate adopt ${name}`;
-  return {
-    manifests: [{ kind: "Guest", name, notes, spec: { ...spec, resources, volumes, machine } }],
-    notices: [...notices.lines(), ...storage, next],
-  };
+  return machine;
 }
 
-const HOST_DEVICE = "a machine cannot have devices or folders of the host; keep it in libvirt if it needs this one";
+const HOST_DEVICE = "if the machine needs this device or folder of the host, import it with --driver libvirt";
 const SCREEN = "the machine has a standard VGA screen, for kubectl quorate vnc";
 const KERNEL = "copy the file to /var/lib/quorate/images on the hosts, and set machine.kernel, initrd and commandLine";
 const ADVICE: Readonly<Record<string, string>> = {
@@ -94,7 +130,7 @@ function refusal({ place }: Element, problem: string): QuorateError {
   return new QuorateError("InvalidFile", `${place.file}:${place.line}: ${problem}; write its Guest yourself`);
 }
 
-function resourcesOf(domain: Element, notices: Notices): object {
+function resourcesOf(domain: Element, notices: Notices, isKept: boolean): object {
   const [memory, current, vcpu] = [domain.one("memory"), domain.one("currentMemory"), domain.one("vcpu")];
   const bytes = bytesOf(memory);
   if (!(bytes >= MIN_MEMORY_BYTES && bytes <= MAX_BYTES))
@@ -102,12 +138,12 @@ function resourcesOf(domain: Element, notices: Notices): object {
   if (current !== undefined && bytesOf(current) < bytes)
     notices.add(
       current.place,
-      `the machine gets all ${quantityOf(bytes)} of <memory>, and reports free pages to the host; check that the nodes have enough`,
+      `the machine gets all ${quantityOf(bytes)} of <memory>; check that the nodes have enough`,
     );
   const cpu = Number(vcpu?.attributes.current ?? vcpu?.text ?? 1);
   if (!Number.isInteger(cpu) || cpu < 1 || cpu > MAX_CPUS)
     throw refusal(vcpu ?? domain, `<vcpu> is not a number from 1 to ${MAX_CPUS}`);
-  if (vcpu?.attributes.cpuset !== undefined)
+  if (vcpu?.attributes.cpuset !== undefined && !isKept)
     notices.add(vcpu.place, "the CPUs are not pinned; the host's kernel schedules them");
   return { cpu, memory: quantityOf(bytes) };
 }

@@ -22,8 +22,9 @@ export interface Volume {
   readonly name: string;
   readonly storageName: string;
   readonly size: string;
-  readonly bus: string | undefined;
-  readonly bootOrder: number | undefined;
+  readonly bus?: string | undefined;
+  readonly bootOrder?: number | undefined;
+  readonly mountPath?: string | undefined;
   readonly replicate: false | undefined;
   /** Absent: the disk is adopted in place. */
   readonly image: string | undefined;
@@ -75,7 +76,7 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
         `the disk is ${sharers ? `attached to machine ${sharers} too` : "marked as shared"}, and a volume belongs to one guest on one node; leave it to one of them, and remove it from the others`,
       );
     if (image !== undefined) tellOfFile(disk, image, size, storages, storage.name);
-    else if (sharers === "") tellOfZvol(disk, `vm-${vmid}-${name}`, storage);
+    else if (sharers === "") tellOfDataset(disk, `vm-${vmid}-${name}`, storage, "zvol");
     disk.options.ignore("format");
     const replicate = disk.options.flag("replicate") === false ? false : undefined;
     return {
@@ -99,15 +100,19 @@ export function drivesOf(owner: Owner, storages: Storages): Drives {
     );
     return { name: cd.key, image, bootOrder: placeOf(cd) };
   });
+  tellOfUnused(settings);
+  return { volumes, cdDrives, hasCloudInit: seeds.length > 0 };
+}
+
+export function tellOfUnused(settings: Settings): void {
   for (const key of settings.keys(/^unused[0-9]+$/))
     settings.note(
       key,
       `${quoted(settings.text(key) ?? "")} is attached to nothing, and stays where it is; destroy it when you do not need it`,
     );
-  return { volumes, cdDrives, hasCloudInit: seeds.length > 0 };
 }
 
-function idOf(file: string): string {
+export function idOf(file: string): string {
   return file.slice(0, file.indexOf(":"));
 }
 
@@ -143,26 +148,30 @@ function bootOrderOf(settings: Settings, disks: readonly Drive[], cds: readonly 
 }
 
 /** Its own if the Cluster has that, or else the best one of its node. */
-function storageFor(
-  { file, options }: Drive,
+export function storageFor(
+  { file, options }: Pick<Drive, "file" | "options">,
   { node }: Owner,
   storages: Storages,
+  types: readonly StorageSpec["type"][] = ["ZFS", "Btrfs", "Directory"],
 ): Pick<StorageSpec, "name" | "dataset"> {
   const id = idOf(file);
   const own = storages.get(id);
-  if (own?.spec !== undefined) {
+  if (own?.spec !== undefined && types.includes(own.spec.type)) {
     if (!isOn(node, own.spec))
       options.say(`storage ${own.spec.name} is not on ${node}; add the node to its nodeNames in the Cluster`);
     return own.spec;
   }
-  const possible = storageSpecs(storages).filter((spec) => isOn(node, spec));
+  const possible = storageSpecs(storages).filter((spec) => isOn(node, spec) && types.includes(spec.type));
   const other = possible.find(({ type }) => type !== "Directory") ?? possible[0];
-  const name = other?.name ?? own?.name ?? (labelOf(id, 40) || "storage");
+  const name = other?.name ?? (own?.spec ? "containers" : (own?.name ?? (labelOf(id, 40) || "storage")));
   const remedy =
     other === undefined
       ? `add a storage named ${name} to it`
       : `the volume goes to ${name}; change storageName before you apply it, if that lacks the room`;
-  options.say(`the Cluster has no storage ${quoted(id)}; ${remedy}`);
+  const problem = own?.spec
+    ? `it needs ZFS or btrfs, unlike ${quoted(id)}`
+    : `the Cluster has no storage ${quoted(id)}`;
+  options.say(`${problem}; ${remedy}`);
   return { name };
 }
 
@@ -187,16 +196,21 @@ function tellOfFile(
     );
 }
 
-function tellOfZvol({ file, options }: Drive, wanted: string, { dataset }: Pick<StorageSpec, "dataset">): void {
+export function tellOfDataset(
+  { file, options }: Pick<Drive, "file" | "options">,
+  wanted: string,
+  { dataset }: Pick<StorageSpec, "dataset">,
+  what: "zvol" | "dataset",
+): void {
   const [name = "", base] = file
     .slice(file.indexOf(":") + 1)
     .split("/")
     .reverse();
   if (base !== undefined)
-    options.say(`the zvol is a clone of ${quoted(base)}, which must stay for as long as it exists`);
+    options.say(`the ${what} is a clone of ${quoted(base)}, which must stay for as long as it exists`);
   if (name !== wanted)
     options.say(
-      `the zvol needs another name. With the machine off, on each host that has it: zfs rename ${shellWord(`${dataset}/${name}`)} ${dataset}/${wanted}`,
+      `the ${what} needs another name. With the guest off, on each host that has it: zfs rename ${shellWord(`${dataset}/${name}`)} ${dataset}/${wanted}`,
     );
 }
 

@@ -2,7 +2,7 @@
 import { MAX_GUEST_NAME } from "../machines.ts";
 import { type Manifest, quoted } from "../manifests.ts";
 import { labelOf, uniqueNames } from "../names.ts";
-import { describeContainer } from "./container.ts";
+import { allowanceFor, type Container, containerOf, finishContainer } from "./container.ts";
 import type { Context } from "./context.ts";
 import type { Volume } from "./disks.ts";
 import { type KeyFile, linesOf, parseKeyFile, percentDecoded } from "./formats.ts";
@@ -27,6 +27,8 @@ export interface Guest {
 
 export interface Guests {
   readonly taken: readonly Guest[];
+  /** `Cluster.spec.containers`. */
+  readonly containers: object | undefined;
   /** The guest for an id in another file, such as `100` or `vm:100`; or else why there is none. */
   find(id: string): Guest | string;
   /** Call it when all others have read the guests. */
@@ -52,21 +54,20 @@ export function guestsOf(context: Context, storages: Storages): Guests {
   const users = usersOfDisks([...names.keys()]);
   const taken = new Map<number, Guest>();
   const manifests: (() => Manifest)[] = [];
+  const containers: Container[] = [];
   for (const [config, name] of names) {
     const { vmid, node, settings, wanted } = config;
-    const machine = config.isContainer
-      ? `this version runs no containers. Keep it on Proxmox VE, or move its service into a machine. It has: ${describeContainer(config)}`
-      : machineOf(
-          { ...config, sharers: (file) => (users.get(file) ?? []).filter((other) => other !== vmid) },
-          storages,
-        );
-    if (typeof machine === "string") {
-      const what = `${config.isContainer ? "container" : "machine"} ${vmid}`;
-      settings.drop(`${what}${wanted && ` (${quoted(wanted)})`} on ${node} is not taken over: ${machine}`);
+    const owner = { ...config, sharers: (file: string) => (users.get(file) ?? []).filter((other) => other !== vmid) };
+    const [what, key, finish, fields] = config.isContainer
+      ? [`container ${vmid}`, "hostname", finishContainer, containerOf(owner, storages, context.notices)]
+      : [`machine ${vmid}`, "name", finishMachine, machineOf(owner, storages)];
+    if (typeof fields === "string") {
+      settings.drop(`${what}${wanted && ` (${quoted(wanted)})`} on ${node} is not taken over: ${fields}`);
       missing.set(vmid, `${what} is not taken over`);
       continue;
     }
-    if (name !== wanted) settings.note("name", `${wanted === "" ? `machine ${vmid}` : quoted(wanted)} becomes ${name}`);
+    if ("container" in fields) containers.push(fields);
+    if (name !== wanted) settings.note(key, `${wanted === "" ? what : quoted(wanted)} becomes ${name}`);
     tellOfSections(config, context);
     const startup = settings.options("startup", "order");
     const labels = { ...tagsOf(settings), ...pools.get(vmid) };
@@ -78,9 +79,9 @@ export function guestsOf(context: Context, storages: Storages): Guests {
       settings.say(
         `template ${vmid} becomes the GuestTemplate ${name}; keep its disks for as long as linked clones of them exist`,
       );
-      missing.set(vmid, `machine ${vmid} is a template`);
-      finishMachine(settings);
-      manifests.push(() => ({ kind: "GuestTemplate", name, labels, notes, spec: machine }));
+      missing.set(vmid, `${what} is a template`);
+      finish(settings);
+      manifests.push(() => ({ kind: "GuestTemplate", name, labels, notes, spec: fields }));
       continue;
     }
     const spec = {
@@ -88,16 +89,17 @@ export function guestsOf(context: Context, storages: Storages): Guests {
       onBoot: settings.flag("onboot") || undefined,
       startOrder: startup.integer("order", 0, 100_000),
       startDelaySeconds: startup.integer("up", 0, 3600),
-      ...machine,
+      ...fields,
     };
-    taken.set(vmid, { vmid, name, node, volumes: machine.volumes, startup, labels });
+    taken.set(vmid, { vmid, name, node, volumes: fields.volumes, startup, labels });
     manifests.push(() => {
-      finishMachine(settings);
+      finish(settings);
       return { kind: "Guest", name, labels, notes, spec };
     });
   }
   return {
     taken: [...taken.values()],
+    containers: allowanceFor(containers),
     find(id) {
       const vmid = Number(/^(?:vm:|ct:)?([0-9]+)$/.exec(id)?.[1]);
       return taken.get(vmid) ?? missing.get(vmid) ?? `guest ${quoted(id)} has no configuration`;
@@ -151,8 +153,8 @@ function usersOfDisks(configs: readonly Config[]): Map<string, number[]> {
   return new Map([...Map.groupBy(uses, ({ file }) => file)].map(([file, all]) => [file, all.map(({ vmid }) => vmid)]));
 }
 
-function tellOfSections({ sections, raw, settings }: Config, { notices }: Context): void {
-  for (const { line } of raw)
+function tellOfSections({ sections, raw, settings, isContainer }: Config, { notices }: Context): void {
+  for (const { line } of isContainer ? [] : raw)
     notices.add({ ...settings.place, line }, "a setting of LXC has no effect on a machine, and is left out");
   for (const { name, place, entries } of sections) {
     const value = (key: string) => entries.find((entry) => entry.key === key)?.value;

@@ -22,7 +22,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^ceph\.conf$/, "Quorate does not use Ceph; disks on it are imported from files"],
   [/^ha\/fence\.cfg$/, "give each ClusterNode its fence devices (docs/fencing.md)"],
   [/^(status|notifications)\.cfg$/, "use the metrics and alerts of the chart (docs/metrics.md)"],
-  [/^mapping\//, "a machine cannot have devices of the host"],
+  [/^mapping\//, "only a domain of libvirt can have devices of the host (docs/libvirt.md)"],
   [/^nodes\/[^/]+\/(qemu-server|lxc|openvz)\//, "it is not named VMID.conf, or is of OpenVZ, so it is no guest"],
 ];
 
@@ -40,7 +40,13 @@ export function importProxmox(tree: Tree, options: ProxmoxOptions): Imported {
     ...replicationOf(context, { guests, underHa, storages, transfer }),
     ...backupsOf(context, guests, byId),
   ];
-  const cluster = { kind: "Cluster", name: members.name, notes, spec: { ...members.spec, storages, ...spec } };
+  const { containers } = guests;
+  const cluster = {
+    kind: "Cluster",
+    name: members.name,
+    notes,
+    spec: { ...members.spec, storages, containers, ...spec },
+  };
   const manifests = [cluster, ...members.manifests, ...guests.manifests(), ...ha, ...jobs];
   for (const node of tree.nodes.filter((folder) => !members.names.has(folder)))
     notices.add(
@@ -54,7 +60,7 @@ export function importProxmox(tree: Tree, options: ProxmoxOptions): Imported {
   }
   const zone =
     "Schedules are in UTC, because /etc/pve does not say the hosts' time zone; import again with --time-zone.";
-  const next = `${guests.taken.length} machines are taken over. Each gets no node and starts nothing until you have shut it down in Proxmox VE and confirmed that: kubectl quorate adopt GUEST. See docs/change-from-proxmox.md`;
+  const next = `${guests.taken.length} guests are taken over. Each gets no node and starts nothing until you have shut it down in Proxmox VE and confirmed that: kubectl quorate adopt GUEST. See docs/change-from-proxmox.md`;
   return {
     manifests,
     notices: [...notices.lines(), ...(jobs.length > 0 && options.timeZone === undefined ? [zone] : []), next],

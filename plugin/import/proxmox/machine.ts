@@ -15,7 +15,7 @@ import { cloudInitOf, isWindows, networksOf } from "./networks.ts";
 import type { Leftovers, Settings } from "./settings.ts";
 import type { Storages } from "./storages.ts";
 
-const HOST_DEVICE = "a machine cannot have devices of the host; keep it on Proxmox VE if it needs this one";
+const HOST_DEVICE = "if the machine needs this device of the host, run it from XML with libvirt (docs/libvirt.md)";
 const SCHEDULING = "the host's kernel schedules the machine without limits, weights or pinning";
 const TUNING = "Quorate sets cache, I/O mode and discard itself, so nothing is to do";
 const IN_USER_DATA = "if the guest needs it again, put it into machine.cloudInit.userData";

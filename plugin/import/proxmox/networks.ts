@@ -1,10 +1,12 @@
-/** The network cards of a machine, and its settings for cloud-init. Pure. */
+/** The network cards of guests, and the settings for cloud-init. Pure. */
 import { isIP } from "node:net";
-import { INTERFACE_NAMES, isBridge, isMacAddress, MAX_NETWORKS } from "../machines.ts";
+import { INTERFACE_NAMES, isBridge, isMacAddress, MAX_NETWORKS, PIN_NAME } from "../machines.ts";
 import { percentDecoded } from "./formats.ts";
 import type { Settings } from "./settings.ts";
 
 const MODELS = /^(virtio|e1000.*|i825.*|ne2k_.*|pcnet|rtl8139|vmxnet3)$/;
+/** Linux names the first six cards of a machine of Proxmox VE ens18 to ens23. */
+const SLOTS: Readonly<Record<string, number>> = { net0: 18, net1: 19, net2: 20, net3: 21, net4: 22, net5: 23 };
 
 export interface Network {
   readonly name: string;
@@ -12,41 +14,40 @@ export interface Network {
   readonly macAddress: string | undefined;
   readonly model: string | undefined;
   readonly vlan: number | undefined;
+  readonly slot: number | undefined;
   readonly address?: string | undefined;
   readonly gateway?: string | undefined;
 }
 
 export function networksOf(settings: Settings, hasCloudInit: boolean): Network[] {
   const networks: Network[] = [];
+  const macAddresses = new Set<string>();
+  const isNamedBySlot = !hasCloudInit && !isWindows(settings);
   for (const key of settings.keys(/^net[0-9]{1,2}$/)) {
     const card = settings.options(key, "model");
     // The usual way to write both is `virtio=MAC`.
     const [short] = card.keys(MODELS);
     const model = short ?? card.text("model") ?? "virtio";
-    const isFree = (mac: string) =>
-      isMacAddress(mac) && !networks.some((other) => other.macAddress === mac.toLowerCase());
-    const macAddress = card.valid(short ?? "macaddr", isFree, "a MAC address of its own")?.toLowerCase();
-    const bridge = card.text("bridge") ?? "";
-    const vlan = card.valid("tag", (text) => /^[1-9][0-9]{0,3}$/.test(text) && Number(text) <= 4094, "a VLAN");
-    const problem = problemOf(card, bridge, vlan, networks.length);
-    if (problem !== undefined) {
-      card.drop(`the card is left out: ${problem}`);
+    const plug = plugOf(card, short ?? "macaddr", macAddresses, "machine");
+    if (plug === undefined) continue;
+    if (networks.length >= MAX_NETWORKS) {
+      card.drop(`the card is left out: a machine has at most ${MAX_NETWORKS}`);
       continue;
     }
     if (model !== "virtio" && model !== "e1000e")
       card.say(
         `the ${model.slice(0, 40)} becomes an E1000e, which the guest sees as a new card; give it its address again`,
       );
-    if (vlan !== undefined) card.note("tag", `the bridge ${bridge} must be VLAN aware (vlan_filtering) on every node`);
+    const slot = isNamedBySlot ? SLOTS[key] : undefined;
+    if (isNamedBySlot && slot === undefined) card.say(INTERFACE_NAMES);
+    else if (slot !== undefined && settings.text("machine")?.includes("q35"))
+      card.say(`Linux names the card ens${slot}; if the guest calls it otherwise, such as enp6s${slot}, ${PIN_NAME}`);
     networks.push({
-      ...{ name: key, bridge, macAddress },
+      ...{ name: key, ...plug, slot },
       model: model === "virtio" ? undefined : "E1000e",
-      vlan: vlan === undefined ? undefined : Number(vlan),
       ...(hasCloudInit && addressOf(settings.options(key.replace("net", "ipconfig")))),
     });
   }
-  const [first] = networks;
-  if (first !== undefined && !hasCloudInit && !isWindows(settings)) settings.note(first.name, INTERFACE_NAMES);
   if (hasCloudInit)
     for (const [index, { name }] of networks.entries())
       if (name !== `net${index}`)
@@ -54,16 +55,50 @@ export function networksOf(settings: Settings, hasCloudInit: boolean): Network[]
   return networks;
 }
 
+/**
+ * Where a card is plugged in. Undefined if it is left out, which is better than a network that it was kept from.
+ * @param macAddresses of the guest's other cards. It gets this one's
+ */
+export function plugOf(
+  card: Settings,
+  macKey: string,
+  macAddresses: Set<string>,
+  field: "machine" | "container",
+): Pick<Network, "bridge" | "macAddress" | "vlan"> | undefined {
+  const isFree = (mac: string) => isMacAddress(mac) && !macAddresses.has(mac.toLowerCase());
+  const macAddress = card.valid(macKey, isFree, "a MAC address of its own")?.toLowerCase();
+  const bridge = card.text("bridge") ?? "";
+  const vlan = card.valid("tag", (text) => /^[1-9][0-9]{0,3}$/.test(text) && Number(text) <= 4094, "a VLAN");
+  const problem = problemOf(card, bridge, vlan, `add it to ${field}.networks`);
+  if (problem !== undefined) return void card.drop(`the card is left out: ${problem}`);
+  if (vlan !== undefined) card.note("tag", `the bridge ${bridge} must be VLAN aware (vlan_filtering) on every node`);
+  if (macAddress !== undefined) macAddresses.add(macAddress);
+  return { bridge, macAddress, vlan: vlan === undefined ? undefined : Number(vlan) };
+}
+
 export function isWindows(settings: Settings): boolean {
   return settings.text("ostype")?.startsWith("w") === true;
 }
 
-/** A card is better left out than plugged into a network that it was kept from. */
-function problemOf(card: Settings, bridge: string, vlan: string | undefined, count: number): string | undefined {
-  if (!isBridge(bridge)) return "it has no bridge, and Quorate has no NAT; add it to machine.networks with one";
-  if (card.flag("link_down") === true) return "it is disconnected; add it to machine.networks when it is needed";
-  if (vlan === undefined && card.text("tag") !== undefined) return "its VLAN is not known; add it to machine.networks";
-  return count < MAX_NETWORKS ? undefined : `a machine has at most ${MAX_NETWORKS}`;
+function problemOf(card: Settings, bridge: string, vlan: string | undefined, add: string): string | undefined {
+  if (!isBridge(bridge)) return `it has no bridge, and Quorate has no NAT; ${add} with one`;
+  if (card.flag("link_down") === true) return `it is disconnected; ${add} when it is needed`;
+  return vlan === undefined && card.text("tag") !== undefined ? `its VLAN is not known; ${add}` : undefined;
+}
+
+/** The static address of one family, with its gateway. @param modes what may stand in its place */
+export function addressAt(
+  card: Settings,
+  ip: string,
+  gw: string,
+  family: 4 | 6,
+  modes: readonly string[],
+): Pick<Network, "address" | "gateway"> {
+  const isOfFamily = (text: string) => text.includes(":") === (family === 6);
+  const isValid = (text: string) => modes.includes(text) || (isCidr(text) && isOfFamily(text));
+  const address = card.valid(ip, isValid, "an address with its prefix length");
+  if (address === undefined || modes.includes(address)) return {};
+  return { address, gateway: card.valid(gw, (text) => isAddress(text) && isOfFamily(text), "an IP address") };
 }
 
 /** A card has one static address, or else DHCP for IPv4. */
@@ -83,7 +118,7 @@ function addressOf(config: Settings): Pick<Network, "address" | "gateway"> {
   return { address, gateway: config.valid(gw, isAddress, "an IP address") };
 }
 
-function isAddress(text: string): boolean {
+export function isAddress(text: string): boolean {
   return isIP(text) !== 0 && !/%|^::ffff:/i.test(text);
 }
 
@@ -92,23 +127,29 @@ function isCidr(text: string): boolean {
   return isAddress(address) && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }
 
+/** As many valid entries of a list as a Guest takes. @param place for the others */
+export function within(
+  settings: Settings,
+  key: string,
+  all: readonly string[],
+  isValid: (text: string) => boolean,
+  most: number,
+  place = "machine.cloudInit.userData",
+): string[] {
+  const kept = all.filter(isValid).slice(0, most);
+  if (kept.length < all.length)
+    settings.note(key, `only ${kept.length} of ${all.length} are taken over; put the others into ${place}`);
+  return kept;
+}
+
 export function cloudInitOf(settings: Settings): object {
-  const within = (key: string, all: readonly string[], isValid: (text: string) => boolean, most: number) => {
-    const kept = all.filter(isValid).slice(0, most);
-    if (kept.length < all.length)
-      settings.note(
-        key,
-        `only ${kept.length} of ${all.length} are taken over; put the others into machine.cloudInit.userData`,
-      );
-    return kept;
-  };
   const keys = percentDecoded(settings.text("sshkeys") ?? "")
     .split(/[\r\n]/)
     .map((key) => key.trim())
     .filter((key) => /^[^#]/.test(key));
   return {
     user: settings.valid("ciuser", (text) => /^[a-z_][a-z0-9_-]{0,31}$/.test(text), "a user name in lower case"),
-    sshKeys: within("sshkeys", keys, (key) => key.length <= 4096 && !key.includes("PRIVATE KEY"), 16),
-    nameservers: within("nameserver", settings.list("nameserver"), isAddress, 4),
+    sshKeys: within(settings, "sshkeys", keys, (key) => key.length <= 4096 && !key.includes("PRIVATE KEY"), 16),
+    nameservers: within(settings, "nameserver", settings.list("nameserver"), isAddress, 4),
   };
 }

@@ -46,6 +46,7 @@ describe("a tree of versions 6 and 7", () => {
         { name: "tank-hdd", dataset: "tank", nodeNames: ["birch", "alder"], ...zvols },
         { name: "filer", type: "Directory", path: "/mnt/pve/filer", shared: true },
       ],
+      containers: { allowPrivileged: true, hostFolders: [{ path: "/srv/films", readOnly: true }] },
       guestIds: { lower: 9001, upper: 1_000_000 },
       replication: { hostBandwidth: "100Mi" },
       migration: { type: "Insecure", network: "198.51.100.0/24" },
@@ -63,7 +64,7 @@ describe("a tree of versions 6 and 7", () => {
   });
 
   it("gives each machine as it is before its first section", () => {
-    const guests = specs("Guest");
+    const { dns1: _dns1, media: _media, ...guests } = specs("Guest");
     const summary = ([name, { vmid, initialNodeName, resources, volumes }]) =>
       [
         name,
@@ -98,8 +99,8 @@ describe("a tree of versions 6 and 7", () => {
       ],
     );
     assert.deepEqual(machine.networks, [
-      { name: "net0", bridge: "vmbr0", macAddress: "00:00:5e:00:53:11", vlan: 20 },
-      { name: "net1", bridge: "vmbr1", macAddress: "00:00:5e:00:53:12" },
+      { name: "net0", bridge: "vmbr0", macAddress: "00:00:5e:00:53:11", vlan: 20, slot: 18 },
+      { name: "net1", bridge: "vmbr1", macAddress: "00:00:5e:00:53:12", slot: 19 },
     ]);
     const windows = guests["office-win"].machine;
     assert.deepEqual(
@@ -115,6 +116,34 @@ describe("a tree of versions 6 and 7", () => {
       all("Guest")[0].metadata.annotations["quorate.dev/notes"],
       "Shop front: https://shop.example.org\n\nGrüße, 100% hand-made",
     );
+  });
+
+  it("gives each container, with its datasets in place", () => {
+    const { dns1, media } = specs("Guest");
+    const [source, storageName] = [{ importedFrom: "Proxmox VE" }, "local-zfs"];
+    const eth0 = { name: "eth0", bridge: "vmbr0" };
+    assert.deepEqual(dns1, {
+      ...{ vmid: 200, initialNodeName: "birch", source, onBoot: true, startOrder: 0 },
+      resources: { cpu: 1, memory: "256Mi" },
+      volumes: [{ name: "rootfs", storageName, size: "4Gi" }],
+      container: {
+        ...{ hostname: "dns1", nameservers: ["203.0.113.53"] },
+        networks: [{ ...eth0, macAddress: "00:00:5e:00:53:20", address: "192.0.2.53/24", gateway: "192.0.2.1" }],
+      },
+    });
+    assert.deepEqual(media, {
+      ...{ vmid: 201, initialNodeName: "cedar", source, resources: { cpu: 2, memory: "3Gi" } },
+      volumes: [
+        { name: "rootfs", storageName, size: "12Gi" },
+        { name: "mp1", storageName, size: "1Ti", mountPath: "/var/cache/player", replicate: false },
+      ],
+      container: {
+        ...{ privileged: true, nesting: true, swap: "512Mi", hostname: "Media" },
+        networks: [{ ...eth0, macAddress: "00:00:5e:00:53:21", vlan: 30 }],
+        hostFolders: [{ name: "mp0", hostPath: "/srv/films", mountPath: "/media/films", readOnly: true }],
+      },
+    });
+    assert.equal(all("Guest")[5].metadata.annotations["quorate.dev/notes"], "resolver for 192.0.2.0/24");
   });
 
   it("gives a template without what only one machine can have", () => {
@@ -135,8 +164,14 @@ describe("a tree of versions 6 and 7", () => {
       /101.conf:9: net1 mtu/,
       /101.conf:1: .*cannot fail over: volume disk-0/,
       /102.conf:17: usb0/,
-      /200.conf:1: container 200 .* not taken over.* unprivileged debian.*ip=192.0.2.53\/24.*order=0/,
-      /201.conf:1: container 201 .*: privileged.*limited to 1.5.*the host's \/srv\/films.*no limit.*lxc.mount.entry, lxc.cap.drop/,
+      /200.conf:11: .*zfs rename rpool\/data\/subvol-200-disk-0 rpool\/data\/vm-200-rootfs$/,
+      /200.conf:7: net0 firewall/,
+      /200.conf:16: snapshot "pre_upgrade"/,
+      /201.conf:1: it is privileged/,
+      /201.conf:2: cpulimit: 1.5 becomes 2/,
+      /201.conf:3: features mount/,
+      /201.conf:7: mp1: it has no limit/,
+      ...[12, 13, 14, 15].map((line) => new RegExp(`201.conf:${line}: lxc.* not taken over`)),
       /^ha\/resources.cfg:15: .*"150" has no configuration/,
       /^replication.cfg:27: .*being removed/,
     );
@@ -153,6 +188,7 @@ describe("a tree of versions 6 and 7", () => {
         stopTimeoutSeconds: 300,
       },
       "vm-103": { state: "Stopped" },
+      dns1: { state: "Started", groupName: "front" },
     });
     const group = ({ nodes, enforcement, failback }) =>
       `${nodes.map(({ name, priority }) => name + priority)} ${enforcement} ${failback}`;
@@ -168,16 +204,18 @@ describe("a tree of versions 6 and 7", () => {
       "www1.cedar|*/15|Europe/Berlin",
       "db-example-org.alder|mon..fri 7..18:00/15|Europe/Berlin|12500k",
       "www1-104.birch|weekly|Europe/Berlin|true",
+      "dns1.alder|*/30|Europe/Berlin",
     ]);
     const common = { storeName: "filer", timeZone: "Europe/Berlin" };
     const label = { "backup.quorate.dev/vzdump-1": "true" };
+    const matchExpressions = [{ key: "backup.quorate.dev/backup-5a17c0de-00a1", operator: "NotIn", values: ["false"] }];
     assert.deepEqual(Object.values(specs("BackupPolicy")), [
-      { ...common, guestSelector: {}, schedule: "sat 02:00", retention: { last: 2, weekly: 4 } },
+      { ...common, guestSelector: { matchExpressions }, schedule: "sat 02:00", retention: { last: 2, weekly: 4 } },
       { ...common, guestSelector: { matchLabels: label }, schedule: "mon,wed,fri 1:15", retention: { last: 3 } },
     ]);
     assert.deepEqual(
       all("Guest").flatMap(({ metadata }) => (metadata.labels ? [metadata.name, metadata.labels] : [])),
-      ["db-example-org", label],
+      ["db-example-org", label, "dns1", label, "media", { [matchExpressions[0].key]: "false" }],
     );
     assert.deepEqual(specs("BackupStore").filer.folder, { path: "/mnt/pve/filer/quorate" });
   });
@@ -248,6 +286,47 @@ describe("a tree of version 9", () => {
       /:12: net1: .*disconnected/,
       /machine viommu/,
     );
+  });
+
+  it("gives a container with its id map, and a template of containers", () => {
+    const { resources, volumes, container } = specs("Guest")["files-example-org"];
+    assert.deepEqual(
+      [resources.cpu, volumes.map(({ name, mountPath, image }) => [name, mountPath, image])],
+      [
+        2,
+        [
+          ["rootfs", undefined, undefined],
+          ["mp1", "/srv/data", "ct-303-mp1"],
+        ],
+      ],
+    );
+    assert.deepEqual(container, {
+      idMap: [
+        { type: "User", containerId: 0, hostId: 100000, count: 1000 },
+        { type: "Group", containerId: 0, hostId: 100000, count: 65536 },
+        { type: "User", containerId: 1000, hostId: 1000, count: 1 },
+      ],
+      ...{ nesting: true, keyctl: true, swap: "512Mi", hostname: "files.example.org", searchDomains: ["example.org"] },
+      networks: [
+        { name: "lan", bridge: "vmbr0", ipv6Address: "2001:db8::3/64", ipv6Gateway: "2001:db8::1", dhcp: false },
+        { name: "eth1", bridge: "vmbr1" },
+      ],
+    });
+    assert.deepEqual(specs("GuestTemplate").base, {
+      resources: { cpu: 0, memory: "512Mi" },
+      volumes: [{ name: "rootfs", storageName: "fast", size: "8Gi", image: "ct-304-rootfs" }],
+      container: { swap: "512Mi", networks: [{ name: "eth0", bridge: "vmbr0" }] },
+    });
+    assert.equal(specs("Cluster").grove.containers, undefined);
+    told(
+      /303.conf:3: dev0/,
+      /:6: mp0: left out.*\/etc\/ssl/,
+      /:7: .*pct exec 303/,
+      /:9: .*named eth1/,
+      /:10: .*clone of/,
+    );
+    const mapsRoot = `${VERSION_9["nodes/alder/lxc/303.conf"]}\nlxc.idmap: u 2000 0 1`;
+    resultOf({ "nodes/a/lxc/303.conf": mapsRoot }).told(/container 303 .* is not taken over: its lxc.idmap/);
   });
 
   it("gives the data center's settings and backup jobs, and prints no password", () => {

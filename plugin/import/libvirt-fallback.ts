@@ -1,0 +1,32 @@
+/** What a domain may have that the fields of a Guest cannot say. With any of it, libvirt goes on running the domain. Pure. */
+import type { Element } from "./xml.ts";
+
+const TUNING = ["commandline", "override", "cputune", "numatune", "memoryBacking", "sysinfo", "launchSecurity"];
+const DEVICES = ["smartcard", "vsock", "memory", "iommu"];
+
+/** Reads the elements that it looks at, so give it a tree of its own. */
+export function beyondFields(domain: Element): { readonly ofHost: Element[]; readonly others: Element[] } {
+  const devices = domain.one("devices") ?? domain;
+  const isOfHost = (device: Element) =>
+    [device.attributes.type, device.of("backend").type].some((type) =>
+      /^(hostdev|vdpa|vhostuser|dev|evdev|passthrough)$/.test(type ?? ""),
+    );
+  const isOtherDrive = ({ attributes: { device, type } }: Element) =>
+    device === "lun" || (device === "cdrom" && type === "block");
+  const isOtherCard = (card: Element) =>
+    !isOfHost(card) && card.of("source").bridge === undefined && card.of("source").network !== "default";
+  return {
+    ofHost: [
+      ...devices.all("hostdev", "filesystem", "shmem"),
+      ...devices.all("interface", "serial", "parallel", "input", "tpm").filter(isOfHost),
+      ...devices.all("disk").filter((disk) => isOtherDrive(disk) && disk.one("source") !== undefined),
+    ],
+    others: [
+      ...domain.all(...TUNING),
+      ...(domain.one("cpu")?.all("numa", "feature") ?? []),
+      ...(domain.one("os")?.all("kernel") ?? []),
+      ...devices.all(...DEVICES),
+      ...devices.all("interface").filter(isOtherCard),
+    ],
+  };
+}
