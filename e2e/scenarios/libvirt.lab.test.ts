@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LIBVIRT_PACKAGES, SET_UP_LIBVIRT } from "../../agent/guests/libvirt/testing/index.ts";
-import { findCondition } from "../../crds/index.ts";
+import { findCondition, type GuestSnapshot } from "../../crds/index.ts";
 import { type Lab, type LabHost, whyNoLab } from "../../lab/index.ts";
 import { RecordClient } from "./live-clients.ts";
 import { beginMove, installLiveCluster, PATIENCE_MS, untilMoveEnds } from "./live-guest.ts";
 import { sceneOf } from "./scene.ts";
-import { explainFailures, until } from "./web1.ts";
+import { explainFailures, stop, until } from "./web1.ts";
 
 const NAME = "ledger";
 const DOMAIN = `quorate-lab.${NAME}`;
@@ -65,7 +65,13 @@ describe("a domain of libvirt", { skip: whyNoLab() ?? false }, () => {
     const spec = {
       initialNodeName: "n1",
       resources: { memory: "96Mi" },
-      machine: { driver: "Libvirt", xml: "ledger.xml", image: "tiny" },
+      machine: {
+        driver: "Libvirt",
+        xml: "ledger.xml",
+        image: "tiny-agent",
+        agent: "Enabled",
+        freezeTimeoutSeconds: 20,
+      },
       volumes: [
         { name: "vda", storageName: "trees", size: "64Mi" },
         { name: "records", storageName: "trees", size: "16Mi" },
@@ -80,6 +86,13 @@ describe("a domain of libvirt", { skip: whyNoLab() ?? false }, () => {
     const job = { guestName: NAME, targetNodeName: "n2", schedule: "sun 03:00" };
     await installed.apply({ kind: "ReplicationJob", metadata: { name: `${NAME}.n2` }, spec: job });
     await installed.replicate(`${NAME}.n2`, PATIENCE_MS);
+  });
+
+  it("tells its address and freezes its file systems, by its guest agent", async () => {
+    const { installed } = scene();
+    await until("its address", async () => (await installed.guest(NAME)).status?.addresses?.[0] === address);
+    await installed.plugin("snapshot", "create", NAME, "first");
+    assert.equal((await installed.get<GuestSnapshot>("guestsnapshot", "first")).status?.consistency, "Frozen");
   });
 
   it("moves live with a client that writes, but not to the node without libvirt", async (t) => {
@@ -127,8 +140,13 @@ describe("a domain of libvirt", { skip: whyNoLab() ?? false }, () => {
 
     await source.powerOn();
     const log = () => source.output("cat", [`/var/log/libvirt/qemu/${DOMAIN}.log`]).catch(() => "");
-    await until("the autostart to fail", async () => /can't load .*permit/.test(await log()), PATIENCE_MS);
+    await until("the autostart to fail", async () => /shutting down, reason=failed/.test(await log()), PATIENCE_MS);
     assert.equal((await installed.guest(NAME)).status?.nodeName, other);
     assert.equal(watch.most, 1);
+  });
+
+  it("shuts itself down when it is stopped", async () => {
+    await stop(scene().installed, NAME);
+    assert.match(await scene().installed.plugin("logs", NAME), /STOPPED/);
   });
 });

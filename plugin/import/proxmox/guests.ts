@@ -67,7 +67,8 @@ export function guestsOf(context: Context, storages: Storages): Guests {
       continue;
     }
     if ("container" in fields) containers.push(fields);
-    if (name !== wanted) settings.note(key, `${wanted === "" ? what : quoted(wanted)} becomes ${name}`);
+    const old = wanted === "" || config.isContainer ? what : quoted(wanted);
+    if (name !== wanted) settings.note(key, `${old} becomes ${name}`);
     tellOfSections(config, context);
     const startup = settings.options("startup", "order");
     const labels = { ...tagsOf(settings), ...pools.get(vmid) };

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { whyNotStartable } from "../../../crds/index.ts";
+import { guestDefinition } from "../index.ts";
+import { macAddresses } from "./domain-devices.ts";
+import { fillDomain } from "./domain-xml.ts";
+import { parseDomain } from "./xml.ts";
+
+const UUID = "4dea22b3-1d52-d8f3-2516-782e98ab3fa0";
+const CARDS = "<interface><mac address='52:54:00:AA:00:01'/></interface><interface/>";
+
+function guestWith(machine = {}, spec = {}) {
+  const volumes = [{ name: "vda", storageName: "tank", size: "1Gi" }];
+  const resources = { cpu: 1, memory: "64Mi" };
+  machine = { driver: "Libvirt", xml: "a.xml", ...machine };
+  return { metadata: { name: "web1" }, spec: { resources, volumes, machine, ...spec }, status: { vmid: 100 } };
+}
+
+function filled(devices: string, guest = guestWith(), os = "") {
+  const domain = parseDomain("a.xml", `<domain><uuid>${UUID}</uuid>${os}<devices>${devices}</devices></domain>`);
+  const disks = [{ volume: "vda", path: "/dev/zvol/tank/vm-100-vda", direct: true, device: [230, 0] }];
+  const setup = { disks, media: {}, accelerator: "KVM", permit: "/run/permit" };
+  return { used: fillDomain(domain, guestDefinition(guest, "lab"), setup), domain };
+}
+
+test("a volume takes the place of a disk, which keeps its tuning but never ignores flushes", () => {
+  const disk = "<disk><driver type='qcow2' cache='unsafe' queues='4'/><source file='/old'/><target dev='vda'/></disk>";
+  const [volume, second] = filled(disk).domain.one("devices").all("disk");
+  const { type, cache, queues } = volume.one("driver").attributes;
+  assert.deepEqual([second, volume.attributes.type, type, cache, queues], [undefined, "block", "raw", "none", "4"]);
+  assert.deepEqual(volume.one("source").attributes, { dev: "/dev/zvol/tank/vm-100-vda" });
+});
+
+test("what is of the host is found, and what every host has is not", () => {
+  const disk = (attributes: string) => `<disk ${attributes}><source/><target dev='vdb'/></disk>`;
+  for (const device of [
+    ...["<hostdev/>", "<filesystem/>", "<interface type='hostdev'/>", "<input type='evdev'/>"],
+    ...["<tpm><backend type='passthrough'/></tpm>", disk("type='block'"), disk("type='file'")],
+    disk("type='block' device='cdrom'"),
+  ])
+    assert.deepEqual(filled(device).used, [`${/^<\w+/.exec(device)[0]}>`]);
+  const everywhere = [CARDS, disk("type='network'"), disk("device='cdrom'"), "<input type='tablet'/>"];
+  assert.deepEqual(filled(everywhere.join("")).used, []);
+});
+
+test("addresses and the UUID are the same at each start, and a clone has its own", () => {
+  const identity = (guest?) => {
+    const { domain } = filled(CARDS, guest);
+    return [domain.one("uuid").text, ...macAddresses(domain)];
+  };
+  const own = identity();
+  assert.deepEqual([own.slice(0, 2), identity()], [[UUID, "52:54:00:aa:00:01"], own]);
+  assert.deepEqual(identity(guestWith({}, { source: { backup: { guestName: "web1" } } })), own);
+  for (const source of [{ snapshotName: "s" }, { backup: { guestName: "web0" } }])
+    assert.ok(!identity(guestWith({}, { source })).some((each) => own.slice(0, 2).includes(each)));
+});
+
+test("state that would stay on one host is refused, and so is what is no domain", () => {
+  assert.throws(() => filled("<tpm><backend type='emulator'/></tpm>"), /set machine.tpm/);
+  assert.throws(() => filled("", guestWith(), "<os firmware='efi'/>"), /set machine.firmware/);
+  assert.throws(() => filled("<disk>"), /a.xml:1: not XML/);
+  assert.throws(() => parseDomain("a.xml", "<network/>"), /not one <domain>/);
+  assert.throws(() => parseDomain("a.xml", "<!DOCTYPE d><domain/>"), /DOCTYPE/);
+});
+
+test("a value of the Guest stays text", () => {
+  const commandLine = `"></cmdline><hostdev/>&amp;`;
+  const { domain } = filled("", guestWith({ kernel: "k", commandLine }));
+  assert.equal(parseDomain("", String(domain)).one("os").one("cmdline").text, commandLine);
+});
+
+test("a node needs libvirt, the file, and a place in nodeNames", () => {
+  const why = (libvirt, machine?) =>
+    whyNotStartable(guestWith(machine), { metadata: { name: "n1" }, status: { machines: { emulator: "q", libvirt } } });
+  assert.match(why(undefined), /has no libvirt/);
+  assert.match(why({ xmlFiles: ["b.xml"] }), /has no a.xml/);
+  assert.match(why({ xmlFiles: ["a.xml"] }, { nodeNames: ["n2"] }), /not in its machine.nodeNames/);
+  assert.equal(why({ xmlFiles: ["a.xml"] }, { nodeNames: ["n1"] }), undefined);
+});
