@@ -24,7 +24,7 @@ import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import { clusterRecords, HostMechanics, LiveMoves, type Mechanics } from "./migration/index.ts";
-import { NodeMirrors } from "./mirrors/index.ts";
+import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { GuestMedia, GuestOwner, type StartPermit } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
@@ -110,6 +110,7 @@ interface Replaced {
   readonly storageDrivers?: Readonly<Record<string, OpenStorage>>;
   readonly guestDrivers?: readonly GuestDriver[];
   readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
+  readonly peers?: PeerNetwork | undefined;
   readonly mechanics?: (options: ConstructorParameters<typeof HostMechanics>[0]) => Mechanics;
 }
 
@@ -199,11 +200,11 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   return { ...others, storages, drivers, media, ...made, sleep: sleepWatch(given, parts, drivers) };
 }
 
-/** A simulated host has no sockets, so it has no peers either. */
-function copyParts({ replication: simulated }: Replaced, options: NodeReplicationOptions) {
-  if (simulated !== undefined) return { replication: simulated(options), mirrors: undefined };
-  const replication = new NodeReplication(options);
-  return { replication, mirrors: new NodeMirrors({ ...options, replication: replication.forMirrors }) };
+/** A simulated host has no sockets, so it has peers only with a simulated network. */
+function copyParts({ replication: simulated, peers }: Replaced, options: NodeReplicationOptions) {
+  const replication = simulated?.(options) ?? new NodeReplication(options);
+  if (simulated !== undefined && peers === undefined) return { replication, mirrors: undefined };
+  return { replication, mirrors: new NodeMirrors({ ...options, replication: replication.forMirrors }, peers) };
 }
 
 function liveMoves(

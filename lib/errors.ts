@@ -61,7 +61,6 @@ const REASONS = {
     "MigrationFailed",
     "MountpointNotInherited",
     "NameTaken",
-    "NotAccepted",
     "NoCluster",
     "NoCommonBase",
     "NoConsentNeeded",

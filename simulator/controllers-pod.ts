@@ -23,6 +23,7 @@ export interface PodParts {
   readonly onLeading: (pod: ControllersPod, leads: boolean) => void;
   readonly seams: Seams;
   readonly hasDisks: boolean;
+  readonly hasPeers?: true;
 }
 
 /** A replica of the controllers, as `controllers/main.ts` runs it. It is started again when it dies. */
@@ -47,7 +48,7 @@ export class ControllersPod {
 
   start(): void {
     if (this.#process !== undefined) return;
-    const { time, api, log, random, releaseNamespace, name, seams, hasDisks } = this.#parts;
+    const { time, api, log, random, releaseNamespace, name, seams, hasDisks, hasPeers } = this.#parts;
     const process = new Process(time, time.now - 1_000);
     this.#process = process;
     this.life += 1;
@@ -61,7 +62,14 @@ export class ControllersPod {
       ...parts,
       client: seams.controllers?.(client) ?? client,
       randomBytes: seams.randomBytes?.() ?? randomBytes,
-      only: ["membership", "guests", "ha", "replication", ...(hasDisks ? (["policies", "storages"] as const) : [])],
+      only: [
+        "membership",
+        "guests",
+        "ha",
+        "replication",
+        ...(hasDisks ? (["policies", "storages"] as const) : []),
+        ...(hasPeers ? (["mirrors"] as const) : []),
+      ],
     });
     this.#forget = () => {
       void election.stop();

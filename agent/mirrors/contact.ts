@@ -3,7 +3,7 @@ import { agentManager, CLUSTER_PEERS, type ClusterPeer, type PeerLink, statement
 import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { Exchange } from "./exchange.ts";
-import type { Link, Links } from "./link/index.ts";
+import type { Asked, Peers } from "./network.ts";
 import type { MirrorParts } from "./parts.ts";
 import { failureOf } from "./status.ts";
 
@@ -18,7 +18,7 @@ const CONTACT_SHOWN_EVERY_MS = 60_000;
 export class Contact {
   readonly exchange: Exchange;
   readonly #parts: MirrorParts;
-  readonly #links: Links;
+  readonly #links: Peers;
   readonly #peer: string;
   readonly #onHeard: () => void;
   /** On the clock's elapsedMs. */
@@ -31,7 +31,7 @@ export class Contact {
   #failure: unknown;
   #writing: Promise<void> | undefined;
 
-  constructor(parts: MirrorParts, links: Links, peer: string, onHeard: () => void) {
+  constructor(parts: MirrorParts, links: Peers, peer: string, onHeard: () => void) {
     this.exchange = new Exchange(parts, peer);
     this.#parts = parts;
     this.#links = links;
@@ -77,7 +77,7 @@ export class Contact {
     await Promise.all([this.#asking, this.#writing]);
   }
 
-  async #ask(link: Link): Promise<void> {
+  async #ask(link: Asked): Promise<void> {
     const { clock } = this.#parts;
     this.#askAt = clock.elapsedMs() + ASK_EVERY_MS;
     try {

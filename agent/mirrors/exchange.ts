@@ -91,7 +91,7 @@ export class Exchange {
    * goes back in time, however many agents ask.
    * @returns whether it must be asked again
    */
-  async hear(link: Link): Promise<boolean> {
+  async hear(link: Pick<Link, "ask">): Promise<boolean> {
     const before = this.#ofPeer(this.#parts.mirrors());
     const isOfUse = ({ name }: Told) => before.some(({ metadata }) => metadata.name === name) || this.#accepts(name);
     const known = [...this.#heard.values()].flatMap((one) =>

@@ -23,7 +23,8 @@ import {
 import { watchOf } from "../watch.ts";
 import { Contact } from "./contact.ts";
 import { Holder } from "./holder.ts";
-import { type Link, Links } from "./link/index.ts";
+import { Links } from "./link/index.ts";
+import type { Asked, PeerNetwork, Peers } from "./network.ts";
 import type { MirrorOptions, MirrorParts } from "./parts.ts";
 import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
@@ -39,7 +40,7 @@ export class NodeMirrors {
   readonly #parts: MirrorParts;
   readonly #peers: WatchCache<ClusterPeer>;
   readonly #mirrors: WatchCache<GuestMirror>;
-  readonly #links: Links;
+  readonly #links: Peers;
   readonly #receiver: Receiver;
   readonly #sender: Sender;
   readonly #holder: Holder;
@@ -48,8 +49,8 @@ export class NodeMirrors {
   #mayAct = () => false;
   #isWoken = false;
 
-  constructor(options: MirrorOptions) {
-    const { namespace, caches, clock, replication } = options;
+  constructor(options: MirrorOptions, network?: PeerNetwork) {
+    const { namespace, caches, replication } = options;
     const log = options.log.child({ part: "mirrors" });
     const wake = () => this.#wake();
     this.#peers = watchOf(options, CLUSTER_PEERS, { onChange: wake });
@@ -67,11 +68,10 @@ export class NodeMirrors {
     const changed = (vmid: number) => this.#holder.changed(vmid);
     this.#holder = new Holder(this.#parts, wake);
     this.#receiver = new Receiver(this.#parts, changed);
-    this.#links = new Links({
-      ...{ clock, log, port: options.port },
+    this.#links = (network ?? ((ends) => this.#sockets(ends, wake)))({
       answer: (link, op, body) => this.#answer(link, op, body),
-      receive: (secured) => this.#receiver.serve(secured).finally(wake),
       onChange: (peer) => this.#askSoon(peer),
+      requests: (...session) => this.#receiver.requests(...session),
     });
     this.#sender = new Sender(this.#parts, {
       target: (mirror) => this.#target(mirror),
@@ -122,11 +122,25 @@ export class NodeMirrors {
     throw new StartRefused("StaleEpoch", message);
   }
 
+  #sockets(ends: Parameters<PeerNetwork>[0], wake: () => void): Peers {
+    const { clock, log, port } = this.#parts;
+    const links = new Links({
+      ...ends,
+      clock,
+      log,
+      port,
+      receive: (secured) => this.#receiver.serve(secured).finally(wake),
+    });
+    return Object.assign(links, {
+      target: (mirror: GuestMirror, node: string) => targetAt(links, mirror, node, clock),
+    });
+  }
+
   /** Many changes come at once. */
   #wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
-    setImmediate(() => {
+    void this.#parts.clock.sleep(0).then(() => {
       this.#isWoken = false;
       try {
         this.#look();
@@ -178,7 +192,7 @@ export class NodeMirrors {
     this.#wake();
   }
 
-  async #answer({ peer }: Link, op: string, body: unknown): Promise<unknown> {
+  async #answer({ peer }: Pick<Asked, "peer">, op: string, body: unknown): Promise<unknown> {
     if (op === "changed") return this.#askSoon(peer) ?? {};
     if (op !== "statements")
       throw new QuorateError("ProtocolError", `the peer does not know the question ${JSON.stringify(op)}`);
@@ -190,7 +204,7 @@ export class NodeMirrors {
     const { peerName } = mirror.spec;
     // Until the peer has named one, any of its nodes can say why it does not receive.
     const node = mirror.status?.peer?.nodeName ?? this.#links.of(peerName)[0]?.node;
-    if (node !== undefined) return targetAt(this.#links, mirror, node, this.#parts.clock);
+    if (node !== undefined) return this.#links.target(mirror, node);
     const why = this.#links.failureOf(peerName)?.message ?? "see its status";
     throw new QuorateError("NetworkUnreachable", `no connection with ClusterPeer "${peerName}": ${why}`);
   }

@@ -59,9 +59,17 @@ export class Receiver {
   async serve({ peer, connection }: Secured): Promise<void> {
     const next = async () => messageIn(await connection.reader.next(SILENCE_MS));
     const sender = { ...introduction(await next(), "introduction"), peer };
+    await serveRequests(connection, await next(), this.requests(sender, { connection }));
+  }
+
+  /** Answers the requests of one connection. @param receiveStream in place of the connection's streams */
+  requests(
+    sender: Sender & { readonly vmid: number },
+    { connection, ...streams }: Pick<Secured, "connection"> & Pick<ServedVolumes, "receiveStream">,
+  ): (request: Request) => Promise<Result> {
     /** Saves a look at the storage between two requests, if nothing has changed. */
     let known: VolumeState[] | undefined;
-    await serveRequests(connection, await next(), async (request) => {
+    return async (request) => {
       const grant = this.#grant(sender);
       const states = (request.op !== "describe" && known) || (await this.#inspect(sender, grant));
       known = request.op === "describe" ? states : undefined;
@@ -69,10 +77,10 @@ export class Receiver {
       if (request.op === "describe") return request.volumes.map((asked) => this.#shown(find(asked).state, sender.vmid));
       const { volume, state } = find(request.volume);
       const local = this.#translated(request, { sender, grant, volume, state, states });
-      const served = this.#served(sender, grant, volume);
-      const carryOut = () => answer(local, peer, connection, served, { receives: this.#receives });
+      const served = { ...this.#served(sender, grant, volume), ...streams };
+      const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
-    });
+    };
   }
 
   /** Ends the changes of a guest's volumes, or of all. */

@@ -2,11 +2,13 @@
 import {
   agentManager,
   DRILL_LABEL,
+  GUEST_MIRRORS,
   GUEST_SNAPSHOTS,
   GUESTS,
   type Guest,
   type GuestSourceStatus,
   hadDisks,
+  isGuestOf,
   volumesOf,
 } from "../../crds/index.ts";
 import { applyStatus, executeApply, identityOf, rfc3339 } from "../../kube/index.ts";
@@ -206,6 +208,12 @@ export class GuestSources {
     if (copyOf === undefined)
       throw new QuorateError("NotSupported", "this agent does not know such a source; upgrade it");
     const of = caches.guest(copyOf);
+    const mirror = await client.get(GUEST_MIRRORS, { namespace, name: copyOf });
+    const { role, vmid, volumes } = mirror?.status ?? {};
+    if (mirror && role === "Standby" && vmid && volumes && (of === undefined || isGuestOf(mirror, of))) {
+      const copies = volumes.map(({ name, storageName }) => ({ vmid, volume: name, storage: storageName }));
+      return newest(copies, `the mirror of "${copyOf}"`);
+    }
     if (of === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${copyOf}"; correct spec.source`);
     const shared = volumesOf(of).find(({ storageName }) => storages.of(storageName)?.shared === true);
     if (shared !== undefined)

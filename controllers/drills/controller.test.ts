@@ -19,7 +19,7 @@ const clone = (status: object, spec: object = {}) => ({
   status,
 });
 const planned = (world: object) =>
-  JSON.stringify(planDrills({ failoverTests: [], inventories: [], ...world } as never, NOW).work);
+  JSON.stringify(planDrills({ failoverTests: [], inventories: [], guestMirrors: [], ...world } as never, NOW).work);
 
 test("the clone shares neither network nor address with the guest, and takes a vmid again only without its disks", () => {
   const world = { guests: [guest], failoverTests: [drill()] };

@@ -11,6 +11,7 @@ import {
 } from "../../crds/index.ts";
 import { applyStatus, create, identityOf, patch, remove, rfc3339 } from "../../kube/index.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
+import { standbyCopy } from "../mirrors/index.ts";
 import { dueAfter } from "../replication/index.ts";
 import { apart, type Controller, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
 import { cloneOf, failed, nodeFor, unfit, type Verdict, verdictOf } from "./drill.ts";
@@ -57,8 +58,10 @@ export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; lo
 function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: number): Work {
   const { metadata, spec, status = {} } = test;
   const guestOf = (name: string) => snapshot.guests.find((each) => each.metadata.name === name);
-  const guest = guestOf(spec.guestName);
-  const problem = unfit(test, guest);
+  const copy = spec.backupStoreName === undefined ? standbyCopy(snapshot, spec.guestName, wallMs) : undefined;
+  const mirrored = copy !== undefined && "guest" in copy ? copy : undefined;
+  const guest = mirrored?.guest ?? guestOf(spec.guestName);
+  const problem = copy !== undefined && "reason" in copy ? failed(copy.reason, copy.message) : unfit(test, guest);
   if (status.current === undefined) {
     if (!begins) return show(test, status, wallMs);
     const begun = { ...status, ...(spec.runNow !== undefined && { observedRunNow: spec.runNow }) };
@@ -66,7 +69,7 @@ function step(test: FailoverTest, snapshot: Snapshot, begins: boolean, wallMs: n
       startTime: rfc3339(wallMs),
       cloneName: `${metadata.name}-${Math.floor(wallMs / 1000).toString(36)}`,
     };
-    const place = problem ?? (guest === undefined ? {} : nodeFor(test, guest, snapshot, wallMs));
+    const place = problem ?? (guest === undefined ? {} : nodeFor(test, guest, snapshot, wallMs, mirrored?.nodeNames));
     return "outcome" in place
       ? end(test, begun, drill, place, undefined, wallMs)
       : show(test, { ...begun, current: { ...drill, ...place } }, wallMs);

@@ -47,6 +47,7 @@ export function nodeFor(
   guest: Guest,
   snapshot: Snapshot,
   wallMs: number,
+  standbyNodes?: readonly string[],
 ): { nodeName?: string } | Verdict {
   const online = snapshot.nodes
     .filter((node) => findCondition(node, "AgentReady")?.status === "True")
@@ -58,6 +59,12 @@ export function nodeFor(
     const { nodeNames = [] } = store.spec;
     const nodeName = spec.nodeName ?? nodeNames.find((name) => online.includes(name)) ?? nodeNames[0];
     return nodeName === undefined ? {} : { nodeName };
+  }
+  if (standbyNodes !== undefined) {
+    const nodeName = standbyNodes.find((name) => online.includes(name) && name === (spec.nodeName ?? name));
+    const where = spec.nodeName ?? "any node that is online";
+    if (nodeName !== undefined) return { nodeName };
+    return failed("NoCopy", `"${spec.guestName}" has no complete copy on ${where}; see its GuestMirror`);
   }
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
   const names = online.filter((name) => name !== guest.status?.nodeName && name === (spec.nodeName ?? name));

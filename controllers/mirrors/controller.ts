@@ -125,7 +125,7 @@ function planMirrors(
   };
 }
 
-function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+export function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
   const cluster = theCluster(clusters, config?.data?.[CLUSTER_UID]);
   return cluster !== undefined && isAdopted(cluster) ? cluster : undefined;
 }

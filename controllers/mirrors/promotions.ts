@@ -161,20 +161,23 @@ function wait(asked: Case): Progress {
 
 function seize({ site, promotion, record, entry }: Case): Progress {
   const { metadata, spec, status } = promotion;
-  const { role, phase, epoch = 0, peer } = record.status ?? {};
+  const { role, epoch = 0, peer } = record.status ?? {};
   const wish = { unplanned: metadata.uid ?? "" };
   if (role === "Standby" && epoch > (entry.fromEpoch ?? 0))
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
-  if (isTie({ phase, epoch }, peer)) return { entry, wish: { ...wish, isSeized: true } };
   const hasAnswered = isFresh(site, record, wish);
-  if (hasAnswered && peer?.role === "Primary" && peer.running === true)
+  if (hasAnswered && role === "Standby" && peer?.role === "Primary" && peer.running === true)
     return {
       entry: failed(entry, "PeerIsUp", "the peer answers, and runs the guest; promote as planned, which loses nothing"),
     };
   const waitedMs = site.wallMs - Date.parse(status?.startTime ?? "");
   if (!hasAnswered && waitedMs < ANSWER_MS && isConnected(site, peerOf(site, record)))
     return { entry: now(entry, "Waiting", "AsksPeer", "the peer is asked whether it is still up"), wish };
-  if (role === "Primary") return { entry, wish: { ...wish, isSeized: true } };
+  if (role === "Primary")
+    return {
+      entry: now(entry, "Waiting", "WaitsForPeer", "the peer answers, and has yet to stop the guest"),
+      wish: { ...wish, isSeized: true },
+    };
   const { name = "", dataTime } = heldOf(record) ?? {};
   if (dataTime === undefined || !site.alive.includes(name)) {
     if (waitedMs > PATIENCE_MS)

@@ -6,7 +6,6 @@ import {
   MIRROR_ANNOTATION,
   type MirrorSettings,
   storeMark,
-  uidsOf,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { type Lease, rfc3339 } from "../../kube/index.ts";
@@ -134,7 +133,7 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: Standing): G
 
 /** The site where the guest was first mirrored has the Mirror. The other one follows it, unless it has one of its own. */
 export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
-  return guest !== undefined && uidsOf(guest).includes(record.spec.id) && mirrorOf(site, record, guest) === undefined;
+  return guest?.metadata.uid === record.spec.id && mirrorOf(site, record, guest) === undefined;
 }
 
 function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase, epoch }: Standing) {

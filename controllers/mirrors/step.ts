@@ -84,18 +84,26 @@ function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest }: Facts)
   return { phase: "Demoting", epoch: peer.epoch - 1, handover: undefined };
 }
 
-function seize(now: Standing, { isSeized, peer }: Facts): Change {
+function seize(now: Standing, facts: Facts): Change {
   const { phase, epoch } = now;
+  const { isSeized, peer } = facts;
   if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
-  if (isTie(now, peer)) return { epoch: epoch + 1, isConfirmed: true };
+  const confirmed = isOnWord(facts) && { isConfirmed: true as const };
+  if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
   // A higher epoch would hide a promotion at the peer.
   if (roleOf(phase) === "Primary") return undefined;
-  return { phase: "Promoting", epoch: Math.max(epoch + 1, peer?.epoch ?? 0), handover: undefined, isConfirmed: true };
+  return { phase: "Promoting", epoch: Math.max(epoch + 1, peer?.epoch ?? 0), handover: undefined, ...confirmed };
 }
 
-function isConfirmed(now: Standing, { peer, isFresh, isWithoutPeer, isSeized, sent }: Facts): boolean {
+/** A peer that answers is not off, whatever a person has confirmed. It is waited for until it has given way. */
+function isOnWord({ isSeized, isFresh, peer }: Facts): boolean {
+  return isSeized && !(isFresh && peer?.role !== undefined);
+}
+
+function isConfirmed(now: Standing, facts: Facts): boolean {
+  const { peer, isFresh, isWithoutPeer, sent } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
-  if (isWithoutPeer || isSeized) return true;
+  if (isWithoutPeer || isOnWord(facts)) return true;
   // A peer that does not know the guest, and never got it, cannot run it.
   const hasNothing = peer?.role === undefined && now.epoch === 1 && sent === undefined;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");

@@ -59,6 +59,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "each fault at each step of a live migration, in virtual time",
     also: ["simulator/live/live.test.ts"],
   },
+  "sites-simulated": {
+    about: "each fault at each step of a promotion, with two clusters in virtual time",
+    also: ["simulator/sites/sites.test.ts"],
+  },
   planted: {
     about: "the random search finds each planted loss of data (SEED=n for other worlds)",
     only: ["simulator/planted.test.ts"],

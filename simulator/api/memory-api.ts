@@ -56,6 +56,8 @@ export interface MemoryApiOptions {
   readonly random?: () => number;
   /** A write that is about to be carried out. @throws ApiError to refuse it, as an admission policy does */
   readonly admit?: (write: StoreWrite) => void;
+  /** Two servers give different uids ["uid"]. */
+  readonly uidPrefix?: string;
   /** Told of each that was carried out. */
   readonly onWrite?: (write: StoreWrite) => void;
 }
@@ -70,10 +72,15 @@ export class MemoryApi {
   readonly #admit: (write: StoreWrite) => void;
   readonly #onWrite: (write: StoreWrite) => void;
   readonly #store = new Store();
+  readonly #uidPrefix: string;
   #uids = 0;
   readonly #watches = new Map<string, Set<{ readonly watch: Watch; readonly caller: Caller }>>();
 
-  constructor(clock: Clock, { random = Math.random, admit = () => {}, onWrite = () => {} }: MemoryApiOptions = {}) {
+  constructor(
+    clock: Clock,
+    { random = Math.random, admit = () => {}, onWrite = () => {}, uidPrefix = "uid" }: MemoryApiOptions = {},
+  ) {
+    this.#uidPrefix = uidPrefix;
     this.#clock = clock;
     this.#random = random;
     this.#admit = admit;
@@ -247,7 +254,7 @@ export class MemoryApi {
     return { items, resourceVersion: String(this.#store.revision) };
   }
 
-  #create(type: ResourceType, object: KubeObject, { fieldManager }: Managed): KubeObject {
+  #create(type: ResourceType, object: KubeObject, { fieldManager, dryRun }: Managed): KubeObject {
     const key = formatKey(object.metadata);
     if (this.#store.kind(type).entries.has(key))
       throw new ConflictError(
@@ -255,6 +262,7 @@ export class MemoryApi {
         `${type.kind} ${key} already exists`,
         [],
       );
+    if (dryRun === true) return this.#made(type, object);
     return this.#put(type, this.#made(type, object), [], undefined, fieldManager);
   }
 
@@ -263,7 +271,12 @@ export class MemoryApi {
     const { status: _status, ...rest } = object as Stored;
     const { resourceVersion: _version, ...given } = rest.metadata;
     this.#uids += 1;
-    const metadata = { ...given, uid: `uid-${this.#uids}`, generation: 1, creationTimestamp: this.#wall() };
+    const metadata = {
+      ...given,
+      uid: `${this.#uidPrefix}-${this.#uids}`,
+      generation: 1,
+      creationTimestamp: this.#wall(),
+    };
     return { ...rest, apiVersion: type.apiVersion, kind: type.kind, metadata } as Stored;
   }
 

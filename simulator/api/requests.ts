@@ -18,6 +18,7 @@ export interface Preconditions {
 
 export interface Managed {
   fieldManager?: string;
+  dryRun?: boolean;
 }
 
 export interface Part {
@@ -47,6 +48,7 @@ const MAPS: Readonly<Record<string, readonly string[]>> = {
   conditions: ["type"],
   linkStatus: ["number"],
   links: ["number"],
+  nodes: ["name"],
   prechecks: ["name"],
   volumes: ["name"],
 };

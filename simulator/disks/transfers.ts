@@ -20,10 +20,15 @@ const LOOK_MS = 500;
 const CONNECT_WITHIN_MS = 10_000;
 const SILENCE_MS = 30_000;
 
+type Connection = Parameters<typeof answer>[2];
+
 interface Server {
-  readonly options: ServedVolumes;
   readonly agent: Process;
-  readonly streams: Streams;
+  readonly answer: (
+    request: Request,
+    over: { readonly connection: Connection } & Pick<ServedVolumes, "receiveStream">,
+    from: string,
+  ) => Promise<Result>;
 }
 
 /** The sender's side of a stream. It resolves when all is sent. */
@@ -54,13 +59,24 @@ export class Transfers {
     return {
       identity: { current: async () => ({ identity, renewed: false }), last: async () => identity },
       serve: async (options) => this.#serve(pool.node, { ...options, clock: agent }, agent, options.listen.port),
-      connect: ({ node }) => targetOf((...asked) => this.#ask(access, node, ...asked), this.#sending(access, node)),
+      connect: ({ node }) => this.to(access, node, () => this.#servers.get(node)),
     };
+  }
+
+  /** The volumes that this server of the node has. */
+  to(access: PoolAccess, node: string, server: () => Server | undefined): ReplicationTarget {
+    return targetOf((...asked) => this.#ask(access, node, server, ...asked), this.#sending(access, node));
   }
 
   #serve(node: string, options: ServedVolumes, agent: Process, port: number): TransferServer {
     const streams = { receives: new Map() } as Streams;
-    this.#servers.set(node, { options, agent, streams });
+    this.#servers.set(node, {
+      agent,
+      answer: (request, { connection, ...receiving }, from) =>
+        requireMember(options, from).then(() =>
+          answer(request, from, connection, { ...options, ...receiving }, streams),
+        ),
+    });
     const abort = async (vmid?: number) => {
       const chosen = [...streams.receives.values()].filter((receive) => (vmid ?? receive.vmid) === receive.vmid);
       for (const receive of chosen) receive.abort.abort();
@@ -69,19 +85,26 @@ export class Transfers {
     return { port, listenOn: async () => undefined, setIdentity: () => undefined, abortReceives: abort, close: abort };
   }
 
-  async #ask({ agent, pool }: PoolAccess, node: string, request: Request, sending?: Sending): Promise<Result> {
+  async #ask(
+    { agent, pool }: PoolAccess,
+    node: string,
+    serverOf: () => Server | undefined,
+    request: Request,
+    sending?: Sending,
+  ): Promise<Result> {
     const from = pool.node;
     await agent.sleep(REQUEST_MS);
-    const server = this.#servers.get(node);
+    const server = serverOf();
     const isHeard = () => server?.agent.runs === true && this.reaches(from, node);
     if (server === undefined || !isHeard()) {
       await agent.sleep(CONNECT_WITHIN_MS);
       throw new QuorateError("NetworkUnreachable", `node "${node}" cannot be reached`);
     }
-    const options = { ...server.options, ...(sending && { receiveStream: receiving(server.agent, sending) }) };
-    const connection = { addresses: { local: "" } } as Parameters<typeof answer>[2];
-    const answered = requireMember(options, from).then(() =>
-      answer(request, from, connection, options, server.streams),
+    const connection = { addresses: { local: "" } } as Connection;
+    const answered = server.answer(
+      request,
+      { connection, ...(sending && { receiveStream: receiving(server.agent, sending) }) },
+      from,
     );
     const over = new AbortController();
     try {
@@ -150,7 +173,7 @@ function targetOf(
     },
     receive: (stream) => {
       const { job, volume, step, marks, stamp } = stream;
-      const ends = { to: step.to.id, ...(step.from && { from: step.from.id }) };
+      const ends = { to: step.to.id, name: step.to.name, ...(step.from && { from: step.from.id }) };
       return ask(
         { op: "receive", job, volume, stream: ends, ...(marks && { marks }), ...(stamp && { stamp }) },
         sending(stream),

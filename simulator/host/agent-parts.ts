@@ -1,4 +1,5 @@
 import type { GuestWatch } from "../../agent/guests/index.ts";
+import type { PeerNetwork } from "../../agent/mirrors/index.ts";
 import {
   type GuestParts,
   guestParts,
@@ -31,6 +32,7 @@ export interface SimulatedGuests {
   readonly reaches: (other: string) => boolean;
   readonly onStarted: (guest: string) => void;
   readonly seams: Seams;
+  readonly peers?: ((access: PoolAccess) => PeerNetwork) | undefined;
 }
 
 /** Time that a guest without volumes takes on its way, each time. */
@@ -59,6 +61,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
       guestDrivers: (["Service", "QEMU"] as const).map(
         (name) => new GuestUnits({ ...simulated, node, namespace }, name),
       ),
+      peers: simulated.peers?.(access),
       mechanics: (given) => new MemoryMechanics(given, simulated, access),
       replication: (given) => new SimulatedReplication({ ...given, transport }, simulated),
     },

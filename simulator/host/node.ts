@@ -16,7 +16,7 @@ import type { Random } from "../random.ts";
 import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
-import { agentParts } from "./agent-parts.ts";
+import { agentParts, type SimulatedGuests } from "./agent-parts.ts";
 import { cmapEntries, linkTraffic, quorumWord } from "./corosync-answers.ts";
 import { Disk } from "./disk.ts";
 import type { FenceDevices } from "./fence-device.ts";
@@ -50,6 +50,8 @@ export interface NodeParts {
   readonly fenceDevices: FenceDevices;
   readonly ports: Ports;
   readonly seams: Seams;
+  /** The link to a second site [none]. */
+  readonly peers?: SimulatedGuests["peers"];
 }
 
 interface Agent {
@@ -217,6 +219,7 @@ export class SimulatedNode {
           usage,
           reaches: (other) => network.reaches(name, other),
           onStarted: guestStarted,
+          peers: this.#parts.peers,
           seams,
         });
         started.forget = () => void parts.caches.stop();

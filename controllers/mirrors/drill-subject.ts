@@ -1,0 +1,39 @@
+/** What a FailoverTest at a standby tests. Pure. */
+import { API_VERSION, type Finding, type Guest } from "../../crds/index.ts";
+import type { Snapshot } from "../runtime/index.ts";
+import { clusterOf, siteOf } from "./controller.ts";
+import { definitionOrWhy } from "./promotions.ts";
+import { guestOf } from "./site.ts";
+
+export interface StandbyCopy {
+  /** As a Promotion would make it. It is not stored. */
+  readonly guest: Guest;
+  /** Those with a complete copy, the newest first. */
+  readonly nodeNames: readonly string[];
+}
+
+/** @returns undefined unless this site is the standby of that guest, and no other Guest has its name */
+export function standbyCopy(
+  snapshot: Snapshot,
+  name: string,
+  wallMs: number,
+): StandbyCopy | Pick<Finding, "reason" | "message"> | undefined {
+  const record = snapshot.guestMirrors.find(
+    ({ metadata, status }) => metadata.name === name && status?.role === "Standby",
+  );
+  const cluster = record && clusterOf(snapshot);
+  if (record === undefined || cluster === undefined) return undefined;
+  const site = siteOf(snapshot, cluster, { wallMs });
+  if (site.guests.has(name) && guestOf(site, record) === undefined) return undefined;
+  const definition = definitionOrWhy(site, record);
+  if ("reason" in definition) return definition;
+  const copies = (record.status?.nodes ?? []).filter(
+    ({ role, dataTime }) => role === "Standby" && dataTime !== undefined,
+  );
+  return {
+    guest: { apiVersion: API_VERSION, kind: "Guest", metadata: { name }, spec: definition.spec },
+    nodeNames: copies
+      .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""))
+      .map((node) => node.name),
+  };
+}

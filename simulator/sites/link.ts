@@ -1,0 +1,92 @@
+/** The link between two sites. Questions and requests reach the shipped parts of the other agent. Sockets, certificates and streams are simulated. */
+import type { PeerNetwork } from "../../agent/mirrors/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { PoolAccess } from "../disks/pool-access.ts";
+import type { Transfers } from "../disks/transfers.ts";
+import type { Process } from "../process.ts";
+
+type Ends = Parameters<PeerNetwork>[0];
+
+interface End {
+  readonly site: string;
+  readonly agent: Process;
+  readonly ends: Ends;
+}
+
+/** Each way. */
+const DELAY_MS = 50;
+/** After this, a link that is cut counts as closed. */
+const NOTICED_MS = 5_000;
+
+/** Each site has the other as a ClusterPeer of the other's name. */
+export class SiteLink {
+  isUp = true;
+  readonly #transfers: Transfers;
+  /** By node. */
+  readonly #ends = new Map<string, End>();
+
+  constructor(transfers: Transfers) {
+    this.#transfers = transfers;
+  }
+
+  /** The network of one agent. */
+  of(site: string, access: PoolAccess): PeerNetwork {
+    const { agent, pool } = access;
+    return (ends) => {
+      const own = { site, agent, ends };
+      this.#ends.set(pool.node, own);
+      let open: string[] = [];
+      let seenMs = agent.elapsedMs();
+      const reached = () => [...this.#ends].flatMap(([node, end]) => (this.#joins(own, end) ? [node] : []));
+      return {
+        keep: async (_identity, peers) => {
+          const now = reached();
+          if (open.every((node) => now.includes(node))) seenMs = agent.elapsedMs();
+          if (now.join() === open.join() || (seenMs < agent.elapsedMs() && agent.elapsedMs() - seenMs < NOTICED_MS))
+            return;
+          open = now;
+          for (const { name } of peers) ends.onChange(name);
+        },
+        of: (peer) => open.map((node) => ({ peer, node, ask: (op, body = {}) => this.#ask(own, node, op, body) })),
+        failureOf: () => undefined,
+        close: async () => undefined,
+        target: ({ metadata, spec, status }, node) => {
+          const sender = {
+            peer: site,
+            name: metadata.name,
+            id: spec.id,
+            epoch: status?.epoch ?? 0,
+            vmid: status?.vmid ?? 0,
+          };
+          return this.#transfers.to(access, node, () => {
+            const end = this.#ends.get(node);
+            return (
+              end && { agent: end.agent, answer: async (request, over) => end.ends.requests(sender, over)(request) }
+            );
+          });
+        },
+      };
+    };
+  }
+
+  #joins(one: End, other: End | undefined): other is End {
+    return this.isUp && other !== undefined && other.site !== one.site && other.agent.runs;
+  }
+
+  async #ask(own: End, node: string, op: string, body: object): Promise<unknown> {
+    const end = this.#ends.get(node);
+    const lost = async () => {
+      await own.agent.sleep(NOTICED_MS);
+      throw new QuorateError("ConnectionLost", `node "${node}" of the peer is silent`);
+    };
+    await own.agent.sleep(DELAY_MS);
+    if (!this.#joins(own, end)) return lost();
+    const over = new AbortController();
+    const silent = own.agent.sleep(NOTICED_MS, over.signal).then(lost);
+    const answer = await Promise.race([end.ends.answer({ peer: own.site }, op, body), silent]).finally(() =>
+      over.abort(),
+    );
+    await own.agent.sleep(DELAY_MS);
+    return this.#joins(own, end) ? JSON.parse(JSON.stringify(answer)) : lost();
+  }
+}
