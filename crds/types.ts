@@ -2711,7 +2711,7 @@ export interface GuestSource {
    */
   backup?: GuestBackupSource;
   /**
-   * A Guest whose newest replicated copy is on the guest's node. No default.
+   * A Guest, or the GuestMirror of a standby, whose newest copy is on the guest's node. No default.
    */
   copyOf?: string;
   /**
@@ -5795,7 +5795,7 @@ export interface FailoverTest {
  */
 export interface FailoverTestSpec {
   /**
-   * The Guest, a machine.
+   * The Guest. At a standby site, the GuestMirror, whose copy is tested.
    */
   guestName: string;
   /**

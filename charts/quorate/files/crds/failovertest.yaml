@@ -79,7 +79,7 @@ spec:
                 guestName:
                   type: string
                   maxLength: 40
-                  description: The Guest, a machine.
+                  description: The Guest. At a standby site, the GuestMirror, whose copy is tested.
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                       message: not the name of a Guest; write it as kubectl get guests shows it

@@ -1013,7 +1013,7 @@ spec:
                     copyOf:
                       type: string
                       maxLength: 40
-                      description: A Guest whose newest replicated copy is on the guest's node. No default.
+                      description: A Guest, or the GuestMirror of a standby, whose newest copy is on the guest's node. No default.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                           message: not the name of a Guest; write it as kubectl get guests shows it
