@@ -4,7 +4,7 @@
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
 help:
-	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and the failover of a Debian (HOSTS=2: a pair, with an outside vote; IMAGE_URL=: a published image)'
+	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and the failover of a Debian (HOSTS=2: a pair, with an outside vote; SITES=2: a promotion at a second site; IMAGE_URL=: a published image)'
 	@echo 'make picture   docs/ui.png, from the lab that the demo has left up'
 	@echo 'make test      the tests, within 20 minutes (test-unit, test-api, model, test-host, test-lab: one tier)'
 	@echo 'make test-long TOPIC=name: the long tests of a topic, within 25 minutes (make test-topics lists them; without TOPIC: all)'
@@ -23,8 +23,9 @@ node_modules/.installed: package.json package-lock.json
 	@touch $@
 
 HOSTS ?= 3
+SITES ?= 1
 demo: deps
-	$(NODE) e2e/demo.ts --hosts $(HOSTS) --image-url '$(IMAGE_URL)'
+	$(NODE) e2e/demo.ts --hosts $(HOSTS) --sites $(SITES) --image-url '$(IMAGE_URL)'
 
 picture: deps
 	$(NODE) e2e/picture.ts
