@@ -6,13 +6,13 @@ import { NAMESPACE } from "../../lab/installed/index.ts";
 const EVERY_MS = 250;
 
 /**
- * Whether a guest of a lab ever ran twice, from outside of its hosts: counts its processes in this machine's process
+ * Whether a guest of these labs ever ran twice, from outside of its hosts: counts its processes in this machine's process
  * table. A frozen or cut-off one counts: it could wake up. One that stands still in a live migration does not.
  */
 export class ProcessWatch {
   /** The most processes of one guest that were seen at once. */
   most = 0;
-  readonly #lab: Lab;
+  readonly #labs: readonly Lab[];
   readonly #timer = setInterval(() => {
     const most = () => Math.max(0, ...this.#counts().values());
     // Processes and marks are not read at one moment, so a handover may fall in between.
@@ -20,8 +20,8 @@ export class ProcessWatch {
     this.most = Math.max(this.most, seen > 1 ? Math.min(seen, most()) : seen);
   }, EVERY_MS);
 
-  constructor(lab: Lab) {
-    this.#lab = lab;
+  constructor(...labs: Lab[]) {
+    this.#labs = labs;
   }
 
   stop(): void {
@@ -31,7 +31,7 @@ export class ProcessWatch {
   #counts(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const pid of readdirSync("/proc")) {
-      const guest = /^\d+$/.test(pid) ? guestOf(pid, this.#lab) : undefined;
+      const guest = /^\d+$/.test(pid) ? this.#labs.map((lab) => guestOf(pid, lab)).find(Boolean) : undefined;
       if (guest !== undefined) counts.set(guest, (counts.get(guest) ?? 0) + 1);
     }
     return counts;
