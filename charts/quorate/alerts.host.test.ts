@@ -38,6 +38,10 @@ const CASES = {
   QuorateBackupStoreFails: [1, 0],
   QuorateBackupVerificationOverdue: [FUTURE, PAST],
   QuorateGuestsWithoutBackup: [0, 1],
+  QuoratePeerUnreachable: [1, 0],
+  QuorateMirrorLate: [0, 30],
+  QuorateMirrorStartHeld: [0, 1],
+  QuorateMirrorConflict: [0, 1],
   QuorateRecoveryPointExpires: [0, 1],
 };
 

@@ -165,6 +165,33 @@ const ROWS: Readonly<Record<string, readonly Panel[]>> = {
       { unit: "s", min: 0, noValue: "No backups" },
     ),
   ],
+  Mirrors: [
+    {
+      title: "Peers",
+      type: "state-timeline",
+      width: 8,
+      description: "Whether a host has a connection with the other site.",
+      queries: { "{{peer}}": "max by (peer) (quorate_peer_connected{IN})" },
+      field: { ...words([0, "Not reached", "red"], [1, "Connected", "green"]), noValue: "No peers" },
+    },
+    graph(
+      "Age of mirrors",
+      8,
+      "The ten oldest: what an unplanned promotion would lose.",
+      { "{{guest}}, {{peer}}": "topk(10, max by (guest, peer) (quorate_mirror_data_age_seconds{IN}))" },
+      { unit: "s", min: 0, noValue: "No mirrors" },
+    ),
+    graph(
+      "Mirrors in trouble",
+      8,
+      "Guests whose copy is behind its schedule, and those that wait for their peer before they start.",
+      {
+        Behind: "sum(max by (guest) (quorate_mirror_late_seconds{IN}) > bool 0)",
+        "Start held": "sum(max by (guest) (quorate_mirror_start_held{IN}))",
+      },
+      { ...COUNT, noValue: "No mirrors" },
+    ),
+  ],
   Moves: [
     graph(
       "Moves",

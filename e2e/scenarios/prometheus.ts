@@ -1,5 +1,5 @@
 /** A real Prometheus in the lab's network. It scrapes as the chart's ServiceMonitor would, and has the chart's alerts. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ensureHostPackages, type Lab } from "../../lab/index.ts";
 
@@ -9,6 +9,20 @@ const LONGEST_MS = 30 * 60_000;
 export interface Series {
   readonly metric: Readonly<Record<string, string>>;
   readonly values: readonly (readonly [time: number, value: string])[];
+}
+
+/** For the cluster of the examples. */
+export function dashboardQueries(): string[] {
+  const file = join(import.meta.dirname, "../../charts/quorate/files/dashboard.json");
+  const { panels } = JSON.parse(readFileSync(file, "utf8")) as { panels: { targets?: { expr: string }[] }[] };
+  return panels.flatMap(({ targets = [] }) =>
+    targets.map(({ expr }) => expr.replaceAll("$namespace", "lab").replace("$__rate_interval", "1m")),
+  );
+}
+
+/** Such a query has data only where there are two sites. */
+export function isOfMirrors(query: string): boolean {
+  return /quorate_(mirror|peer)_/.test(query);
 }
 
 /** It ends with the lab. @returns asks for the values of an expression since the start */

@@ -8,7 +8,7 @@ import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../../lab/index.ts"
 import { Installed } from "../../lab/installed/index.ts";
 import { launchBrowser, newPage, startUi } from "../../plugin/ui/testing/browser.ts";
 import { STORAGES } from "./lab-volume.ts";
-import { startPrometheus } from "./prometheus.ts";
+import { dashboardQueries, isOfMirrors, startPrometheus } from "./prometheus.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const OUT = join(ROOT, "build/ui");
@@ -204,10 +204,8 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
   });
 
   it("Prometheus has data for each query of the dashboard, and has alerted of the fence", async () => {
-    const { panels } = JSON.parse(readFileSync(join(ROOT, "charts/quorate/files/dashboard.json"), "utf8"));
-    const queries = panels.flatMap(({ targets = [] }) =>
-      targets.map(({ expr }) => expr.replaceAll("$namespace", "lab").replace("$__rate_interval", "1m")),
-    );
+    // two-sites.lab.test.ts asks the others.
+    const queries = dashboardQueries().filter((each) => !isOfMirrors(each));
     const answers = {};
     const empty = async () => {
       for (const each of queries)

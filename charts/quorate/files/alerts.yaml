@@ -199,6 +199,38 @@ groups:
           runbook_url: docs/troubleshooting.md#a-backup-or-a-drill-fails
           summary: Some guests of {{ $labels.namespace }} are in no BackupPolicy
           description: Compare kubectl get guests --show-labels -n {{ $labels.namespace }} with the selectors of its policies.
+      - alert: QuoratePeerUnreachable
+        expr: max by (namespace, peer) (quorate_peer_connected) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-mirror-is-behind
+          summary: No host of {{ $labels.namespace }} has a connection with the peer {{ $labels.peer }}
+          description: Its mirrors wait. kubectl quorate peer -n {{ $labels.namespace }} says why.
+      - alert: QuorateMirrorLate
+        expr: max by (namespace, guest, peer) (quorate_mirror_late_seconds) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-mirror-is-behind
+          summary: The mirror of {{ $labels.guest }} between {{ $labels.namespace }} and {{ $labels.peer }} is behind its schedule
+          description: An unplanned promotion would lose more than planned. kubectl quorate mirror -n {{ $labels.namespace }} says why.
+      - alert: QuorateMirrorStartHeld
+        expr: max by (namespace, guest, peer) (quorate_mirror_start_held) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-mirrored-guest-does-not-run
+          summary: "{{ $labels.guest }} in {{ $labels.namespace }} does not start until {{ $labels.peer }} answers"
+          description: It may have been promoted there. Repair the link, or find out and run kubectl quorate mirror confirm-primary.
+      - alert: QuorateMirrorConflict
+        expr: max by (namespace, guest, peer) (quorate_mirror_conflict) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          runbook_url: docs/troubleshooting.md#a-mirrored-guest-does-not-run
+          summary: "{{ $labels.namespace }} and {{ $labels.peer }} do not agree on which is the primary of {{ $labels.guest }}"
+          description: Compare kubectl quorate mirror -n {{ $labels.namespace }} with the same at the other site.
       - alert: QuorateRecoveryPointExpires
         expr: max by (namespace, node) (quorate_recovery_points_expiring) > 0
         labels: { severity: info }
