@@ -1,9 +1,10 @@
 /**
  * `make demo`: from nothing to the failover of a Debian that serves HTTP, on this machine, with the seconds each step took. Leaves the lab up.
  *
- * usage: node e2e/demo.ts [--name NAME] [--hosts 3|2] [--image-url URL]
+ * usage: node e2e/demo.ts [--name NAME] [--hosts 3|2] [--sites 1|2] [--image-url URL]
  *
  * With two hosts, a third Kubernetes node is no host of the cluster: an outside vote comes from there.
+ * With two sites, it shows a planned promotion of a tiny machine instead.
  */
 import { createHash } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
@@ -16,6 +17,9 @@ import {
   type LabHost,
   labUp,
   run,
+  type SiteNames,
+  sitesDown,
+  sitesUp,
   tearDown,
   waitFor,
 } from "../lab/index.ts";
@@ -23,6 +27,7 @@ import { Installed } from "../lab/installed/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { classify } from "../lib/errors.ts";
 import { cacheFolder } from "../tools/index.ts";
+import { ACCEPT, createGuest, GUEST, installSites, promote } from "./scenarios/two-sites.ts";
 
 /** Static, because a published image has no guest agent that would report it. */
 const ADDRESS = "10.6.2.200";
@@ -33,12 +38,14 @@ const { values } = parseArgs({
   options: {
     name: { type: "string", default: "demo" },
     hosts: { type: "string", default: "3" },
+    sites: { type: "string", default: "1" },
     "image-url": { type: "string", default: "" },
   },
 });
 const { name, "image-url": imageUrl } = values;
 const image = imageUrl === "" ? "debian-13" : "published";
 const isPair = values.hosts === "2";
+const labs = values.sites === "2" ? ([`${name}-east`, `${name}-west`] as const) : ([name] as const);
 const folder = isPair ? "examples/two-hosts" : "examples";
 const began = systemClock.elapsedMs();
 const steps: { what: string; seconds: number }[] = [];
@@ -55,6 +62,12 @@ async function step<T>(what: string, work: () => Promise<T>): Promise<T> {
   steps.push({ what, seconds });
   say(`    ${seconds.toFixed(1)} s`);
   return result;
+}
+
+function saySeconds(): void {
+  say("seconds");
+  for (const { what, seconds } of steps) say(`${seconds.toFixed(1).padStart(8)}  ${what}`);
+  say(`${((systemClock.elapsedMs() - began) / 1000).toFixed(1).padStart(8)}  in all`);
 }
 
 const progress = (line: string) => say(`    ${line}`);
@@ -171,9 +184,7 @@ async function demo(): Promise<void> {
   });
   say(`\n$ kubectl get quorate -n lab\n${await installed.kubectl(["get", "quorate"])}`);
 
-  say("seconds");
-  for (const { what, seconds } of steps) say(`${seconds.toFixed(1).padStart(8)}  ${what}`);
-  say(`${((systemClock.elapsedMs() - began) / 1000).toFixed(1).padStart(8)}  in all`);
+  saySeconds();
   say(`\n${failover}\nThe machine's processor is emulated, so it boots far slower than on a real host.`);
   say(`The lab is up. Look at it and break it:
   export KUBECONFIG=${lab.kubeconfig} PATH=${lab.path.join(":")}:$PATH
@@ -186,13 +197,46 @@ async function demo(): Promise<void> {
   quorate lab down --name ${name}    # end it`);
 }
 
+async function demoOfSites(names: SiteNames): Promise<void> {
+  await sitesDown(names);
+  const sites = await step("two labs of one host, and a link of 100 Mbit/s with a round trip of 50 ms", () =>
+    sitesUp(names, { hosts: 1, prebuilt: true, progress }),
+  );
+  const [east, west] = await step("helm install and a Cluster at each site", () => installSites(sites, say));
+  await step("pair the sites", () =>
+    east.pair(west, `--as east --address ${east.addresses} --peer-address ${west.addresses} ${ACCEPT}`),
+  );
+  const { client } = await step(`${GUEST} runs at east, and a client has it write numbered records`, async () => {
+    await createGuest(east);
+    return east.write();
+  });
+  using writing = client;
+  await step("mirror it to west", async () => {
+    await east.plugin(`mirror create all ${GUEST} --interval 30s`);
+    await west.plugin("mirror");
+  });
+  const promoted = await step("promote it at west, until it writes records there", () => promote(west, writing));
+  promoted.client[Symbol.dispose]();
+  await step("the mirror has turned round", async () => {
+    await east.plugin("mirror run all");
+    await east.plugin("status");
+  });
+  saySeconds();
+  say(`\nAll ${promoted.records} records that ${GUEST} had confirmed at east are at west. The labs are up. Bring it back:
+  export PATH=${east.site.lab.path.join(":")}:$PATH
+  export KUBECONFIG=${east.site.lab.kubeconfig}    # west: ${west.site.lab.kubeconfig}
+  kubectl quorate promote ${GUEST} -n lab
+  ${names.map((lab) => `quorate lab down --name ${lab}`).join("; ")}    # end them`);
+}
+
 try {
-  await demo();
+  await (labs.length === 2 ? demoOfSites(labs) : demo());
 } catch (error) {
   const failure = classify(error);
   console.error(
     `\nthe demo failed: ${failure.message}${failure.class === "bug" && failure.cause instanceof Error ? `\n${failure.cause.stack}` : ""}`,
   );
-  console.error(`The lab "${name}" is left as it is; end it with: bin/quorate lab down --name ${name}`);
+  for (const lab of labs)
+    console.error(`The lab "${lab}" is left as it is; end it with: bin/quorate lab down --name ${lab}`);
   process.exitCode = 1;
 }

@@ -1,0 +1,105 @@
+/** What the scenario of two sites and the demo share: two small clusters, and a machine that writes numbered records. */
+import assert from "node:assert/strict";
+import type { GuestMirror } from "../../crds/index.ts";
+import type { Site, Sites } from "../../lab/index.ts";
+import { Installed } from "../../lab/installed/index.ts";
+import { STORAGES } from "./lab-volume.ts";
+import { RecordClient } from "./live-clients.ts";
+import { PATIENCE_MS, startLiveGuest } from "./live-guest.ts";
+
+export const GUEST = "web1";
+/** Random bytes on each of its storages: a full send cannot be smaller. */
+export const BALLAST_BYTES = 6 * 2 ** 20;
+/** What each site accepts. The tiny machine names its kernel, which is a file of the host. */
+export const ACCEPT = `--guests ${GUEST} --storage tank,trees --bridge br0 --room 1Gi --allow HostFiles`;
+/** One host fails over to nobody, and two labs keep this machine busy. */
+const CLUSTER = { storages: STORAGES, ha: { watchdogTimeoutSeconds: 60 } };
+
+/** A site with Quorate, as its administrator has it. */
+export class Place {
+  readonly name: string;
+  readonly site: Site;
+  readonly installed: Installed;
+  readonly #say: (line: string) => void;
+
+  constructor(name: string, site: Site, installed: Installed, say: (line: string) => void) {
+    this.name = name;
+    this.site = site;
+    this.installed = installed;
+    this.#say = say;
+  }
+
+  /** As the other site reaches its hosts. */
+  get addresses(): string {
+    return this.site.lab.hosts.map((host) => this.site.addressOf(host)).join(",");
+  }
+
+  /** Runs `kubectl quorate`, and shows the command and its output. @returns that */
+  async plugin(words: string): Promise<string> {
+    this.#say(`${this.name}$ kubectl quorate ${words}`);
+    const plugin = this.installed.startPlugin(words.split(" "), { timeout: PATIENCE_MS });
+    for await (const line of plugin.iterable({ from: "stdout" })) this.#say(`    ${line}`);
+    return (await plugin).stdout;
+  }
+
+  pair(other: Place, flags: string): Promise<string> {
+    return this.plugin(`peer pair ${other.name} --peer-kubeconfig ${other.site.lab.kubeconfig} ${flags}`);
+  }
+
+  mirror(): Promise<GuestMirror> {
+    return this.installed.get("guestmirror", GUEST);
+  }
+
+  /** Once the guest runs here, a client goes on after the records that it has. @returns also their number on each volume */
+  async write(): Promise<{ client: RecordClient; found: readonly number[] }> {
+    const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
+    const host = this.site.lab.host(await this.installed.untilRunning(GUEST, PATIENCE_MS));
+    const address = /inet (\S+)/.exec(await this.installed.inGuest(host, GUEST, line, PATIENCE_MS))?.[1] ?? "";
+    const { client, found } = await RecordClient.connect(this.site.lab, address);
+    await client.writesOn();
+    return { client, found: found.last };
+  }
+}
+
+/** Installs the chart at both sites, and makes a cluster of the hosts of each. */
+export async function installSites(sites: Sites, say: (line: string) => void): Promise<[east: Place, west: Place]> {
+  const install = async (name: string, site: Site) => {
+    const hosts = site.lab.hosts.map((host) => host.name);
+    const installed = await Installed.install(site.lab, {
+      values: ["controllers.replicas=1", "controllers.drain=false", "relay.enabled=false"],
+    });
+    await installed.applyExamples((object) => {
+      if (object.kind === "Cluster") return { ...object, spec: { ...object.spec, ...CLUSTER } };
+      return object.kind === "Namespace" || hosts.includes(object.metadata.name) ? object : undefined;
+    });
+    await installed.untilQuorate(PATIENCE_MS);
+    return new Place(name, site, installed, say);
+  };
+  return Promise.all([install("east", sites.first), install("west", sites.second)]);
+}
+
+/** Under HA, with volumes on ZFS and on btrfs. */
+export async function createGuest({ installed }: Place): Promise<void> {
+  const volumes = [{ name: "ballast", storageName: "tank", size: "16Mi" }];
+  await startLiveGuest(installed, { name: GUEST, storageName: "tank", records: { storageName: "trees" }, volumes });
+  await fill(installed);
+}
+
+/** From the host, past the records: an emulated machine is slow at it. */
+export async function fill(installed: Installed): Promise<void> {
+  const { vmid } = (await installed.guest(GUEST)).status ?? {};
+  const flags = ["if=/dev/urandom", "bs=1M", "seek=9", `count=${BALLAST_BYTES / 2 ** 20}`, "conv=notrunc,fsync"];
+  for (const disk of [`/srv/tank/vm-${vmid}-ballast/disk.raw`, `/srv/btrfs/vm-${vmid}-records/live/disk.raw`])
+    await installed.lab.host("n1").run("dd", [...flags, `of=${disk}`]);
+}
+
+/** A planned promotion under a client that writes. Each record that was confirmed must arrive. @returns the client at `to` */
+export async function promote(to: Place, writing: RecordClient): Promise<{ client: RecordClient; records: number }> {
+  using before = writing;
+  await to.plugin(`promote ${GUEST}`);
+  const { client, found } = await to.write();
+  const records = before.acknowledged;
+  if (found.every((last) => last >= records)) return { client, records };
+  client[Symbol.dispose]();
+  return assert.fail(`${records} records were confirmed, and the volumes at ${to.name} have ${found.join(" and ")}`);
+}
