@@ -22,6 +22,7 @@ import {
 } from "../replication/index.ts";
 import { watchOf } from "../watch.ts";
 import { Contact } from "./contact.ts";
+import { Endings } from "./endings.ts";
 import { Holder } from "./holder.ts";
 import { Links } from "./link/index.ts";
 import type { Asked, PeerNetwork, Peers } from "./network.ts";
@@ -44,6 +45,7 @@ export class NodeMirrors {
   readonly #receiver: Receiver;
   readonly #sender: Sender;
   readonly #holder: Holder;
+  readonly #endings: Endings;
   readonly #contacts = new Map<string, Contact>();
   #identity: { readonly value: TlsIdentity; readonly atMs: number } | undefined;
   #mayAct = () => false;
@@ -67,6 +69,7 @@ export class NodeMirrors {
     };
     const changed = (vmid: number) => this.#holder.changed(vmid);
     this.#holder = new Holder(this.#parts, wake);
+    this.#endings = new Endings(this.#parts);
     this.#receiver = new Receiver(this.#parts, changed);
     this.#links = (network ?? ((ends) => this.#sockets(ends, wake)))({
       answer: (link, op, body) => this.#answer(link, op, body),
@@ -104,6 +107,7 @@ export class NodeMirrors {
       }),
     ]);
     unsubscribe();
+    await this.#endings.close();
     await Promise.all([this.#sender.close(), this.#holder.close(), this.#links.close(), this.#receiver.abort()]);
     await Promise.all([...this.#contacts.values()].map((contact) => contact.close()));
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
@@ -157,6 +161,7 @@ export class NodeMirrors {
     if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).look(peer);
     if (!this.#mayAct()) return;
     this.#holder.look();
+    this.#endings.look();
     this.#sender.look();
   }
 

@@ -22,6 +22,7 @@ import {
   ownerId,
   type Stamp,
   timeInName,
+  type Version,
   type VersionRef,
   type VolumeState,
   volumeName,
@@ -182,12 +183,15 @@ export class Receiver {
    * one run after this site's last, ordered by the time in the name, which all volumes share.
    */
   #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
-    if (told?.epoch !== sender.epoch && !(told !== undefined && sender.epoch === 0))
+    if (told?.epoch !== sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
-    const run = (this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0) + 1;
-    const last = Math.max(...states.map(({ versions }) => versions.at(-1)?.stamp?.run ?? 0));
-    const sequence = Math.floor(timeInName(name) / 1000);
-    const stamp = asStamp({ run: Math.max(run, last), sequence, dataTime: told?.dataTime, epoch: sender.epoch });
+    const versions = states.flatMap((state) => state.versions);
+    const last = versions.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
+    const hasCome = (one: Version) => one.stamp?.epoch === sender.epoch && one.stamp.sequence === sequenceOf(one.name);
+    // The Guest's number follows the disks, so it counts only until something has come in this epoch.
+    const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
+    const run = versions.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime: told?.dataTime, epoch: sender.epoch });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
   }
@@ -217,6 +221,10 @@ export class Receiver {
     if (marks.length > 0) await driverOf(this.#parts, volume).replication.mark(volume, marks);
     return work();
   }
+}
+
+function sequenceOf(snapshot: string): number {
+  return Math.floor(timeInName(snapshot) / 1000);
 }
 
 interface Context {

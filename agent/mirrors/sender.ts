@@ -28,6 +28,9 @@ import { mirroredVolumes } from "./volumes.ts";
 /** The standby needs a moment for a new guest or epoch. For so many tries, that is shown as no failure. */
 const PATIENCE = 4;
 
+/** The planner's remedy is that of a job. */
+const REMEDY = ["name the target in spec.setAsideOnNodeName", "set spec.setAside of the Mirror"] as const;
+
 const runs = counter("quorate_mirror_runs_total", "Runs that send a guest from this node to a peer.", [
   "namespace",
   "guest",
@@ -171,7 +174,7 @@ export class Sender {
         { ...parts, storage: (storage) => storages.of(storage), onProgress: (progress) => display.sent(progress) },
         how.signal,
       );
-      if (result.outcome === "Failed") throw new QuorateError(result, result.message);
+      if (result.outcome === "Failed") throw new QuorateError(result, result.message.replace(...REMEDY));
       runs.inc({ namespace, guest: name, outcome: "Succeeded", reason: "" });
       sentBytes.inc({ namespace, guest: name }, result.bytes);
       log[result.bytes > 0 ? "info" : "debug"]({ guest: name, run: result.log, bytes: result.bytes }, "mirrored");

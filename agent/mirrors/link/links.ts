@@ -208,7 +208,11 @@ export class Links {
       await this.#options.receive(secured);
     } catch (error) {
       const { reason, message } = classify(error);
-      this.#options.log.warn({ peer, peerNode: node, reason }, `a peer's request failed: ${message}`);
+      // The sender is early, and tries again.
+      this.#options.log[reason === "TargetNotReady" ? "debug" : "warn"](
+        { peer, peerNode: node, reason },
+        `a peer's request failed: ${message}`,
+      );
       await connection.send(refusal(error)).catch(() => {});
     }
     await connection.finish(OPENING_WITHIN_MS);

@@ -1,0 +1,74 @@
+import { type Guest, MIRROR_ANNOTATION } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { SourceTurns } from "../replication/index.ts";
+import { isNeeded, ownerId } from "../storage/index.ts";
+import type { MirrorParts } from "./parts.ts";
+import { heldOf, isOwn } from "./roles.ts";
+import { Tasks } from "./tasks.ts";
+import { driverOf } from "./volumes.ts";
+
+/** A GuestMirror that a Mirror still wants is back within seconds, and needs its snapshots. */
+const GRACE_MS = 30_000;
+
+/**
+ * Removes the snapshots of a mirror that has ended from the disks of a guest here. They would hold old data for ever. It must have seen the end: objects
+ * that are only missing may be lost.
+ */
+export class Endings {
+  readonly #parts: MirrorParts;
+  readonly #tasks: Tasks;
+  /** By the uid of a Guest: when it was last seen mirrored, on the clock's elapsedMs. */
+  readonly #seen = new Map<string, number>();
+
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+    this.#tasks = new Tasks(parts.clock, () => {});
+  }
+
+  look(): void {
+    const { caches, clock, node, mirror } = this.#parts;
+    const here = caches.guests().filter(({ status }) => status?.nodeName === node && status.lastNodeName === node);
+    for (const uid of this.#seen.keys()) if (!here.some(({ metadata }) => metadata.uid === uid)) this.#seen.delete(uid);
+    for (const guest of here) {
+      const { name, uid = "", annotations } = guest.metadata;
+      const seenMs = this.#seen.get(uid) ?? Number.POSITIVE_INFINITY;
+      if (annotations?.[MIRROR_ANNOTATION] !== undefined) this.#seen.set(uid, clock.elapsedMs());
+      else if (clock.elapsedMs() - seenMs >= GRACE_MS && !mirror(name) && this.#tasks.isDue(uid, `${seenMs}`))
+        this.#tasks.begin(uid, `${seenMs}`, () => this.#forget(guest));
+    }
+    void this.#tasks.drop((uid) => !this.#seen.has(uid));
+  }
+
+  close(): Promise<void> {
+    return this.#tasks.drop(() => true);
+  }
+
+  async #forget(guest: Guest): Promise<void> {
+    const { host, log, node, storages, replication: ofNode } = this.#parts;
+    const [{ name, uid = "" }, vmid] = [guest.metadata, guest.status?.vmid ?? 0];
+    const job = ownerId(vmid, "mirror");
+    const { nodes, mayHave } = ofNode.surroundings(vmid);
+    const others = { counts: (each: string) => each !== node && nodes.includes(each), mayHave };
+    const release = ofNode.claimForRun(name);
+    if (release === undefined) throw new QuorateError("Locked", `the disks of Guest "${name}" are in use`);
+    const turns = SourceTurns.of(host, vmid);
+    try {
+      await turns.take(async () => {
+        const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
+        for (const { volume, state } of (await heldOf(volumes, this.#parts)).filter(isOwn)) {
+          const { replication } = driverOf(this.#parts, volume);
+          // One may be the only base of another node's copy.
+          const old = state.versions.filter((version) => version.job === job && !isNeeded(version, state, others));
+          await replication.discard(volume, job, turns.unused(old));
+          await replication.moveCursor?.(volume, undefined, state.cursors?.filter((one) => one.job === job) ?? []);
+        }
+      });
+      this.#seen.delete(uid);
+    } catch (error) {
+      log.warn({ guest: name }, `the snapshots of its ended mirror stay for the moment: ${classify(error).message}`);
+      throw error;
+    } finally {
+      release();
+    }
+  }
+}
