@@ -74,7 +74,8 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: Snapshot
   if (taken === undefined)
     return say("TemplateNotApplied", `there is no GuestTemplate "${name}"; apply it, or correct spec.template.name`);
   const fields = overridden(templateFields(taken), overrides);
-  return ifRefused(specWrite(guest, { machine: {}, ...fields, template: { takenSpec: taken } }), ({ message }) =>
+  const kind = "container" in fields ? {} : { machine: {} };
+  return ifRefused(specWrite(guest, { ...kind, ...fields, template: { takenSpec: taken } }), ({ message }) =>
     say(
       "TemplateNotApplied",
       `GuestTemplate "${name}" and spec.template.overrides give no valid Guest; correct one of them: ${message}`,
