@@ -52,7 +52,7 @@ export class MemoryMechanics implements Mechanics {
     world.disks.migrations.peers.set(options.node, {
       agent: world.agent,
       answer: options.answer,
-      knows: (guest) => options.guest(guest) !== undefined || this.#awaited.has(guest),
+      listens: (guest) => options.storages.of(STORAGE) !== undefined || this.#awaited.has(guest),
       receives: this.#receives,
     });
   }
@@ -243,7 +243,7 @@ export class MemoryMechanics implements Mechanics {
   #peer({ guest, source, target }: Move): Peer | undefined {
     const { migrations, transfers } = this.#world.disks;
     const peer = migrations.peers.get(target);
-    return peer?.agent.runs && peer.knows(guest) && transfers.reaches(source, target) ? peer : undefined;
+    return peer?.agent.runs && peer.listens(guest) && transfers.reaches(source, target) ? peer : undefined;
   }
 
   #volumes({ guest }: Move): Volume[] {

@@ -27,7 +27,7 @@ export interface Peer {
   readonly agent: Process;
   readonly answer: (from: string, request: unknown) => Promise<void>;
   /** Without the objects, it listens only for a verdict. */
-  readonly knows: (guest: string) => boolean;
+  readonly listens: (guest: string) => boolean;
   /** Guests whose streams it takes. */
   readonly receives: ReadonlySet<string>;
 }
