@@ -2,7 +2,7 @@ import type { MoveReport, MoveReports } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import { type Mark, type MarkHost, Marks } from "./marks.ts";
-import type { MoveParts } from "./parts.ts";
+import { isOnRecord, type MoveParts } from "./parts.ts";
 import { requestIn } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
@@ -21,6 +21,8 @@ export class LiveMoves {
   readonly #parts: MoveParts;
   readonly #source: Source;
   readonly #target: Target;
+  /** Ends the pause before the next look at a mark. */
+  readonly #recorded = new WeakMap<Mark, AbortController>();
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
@@ -46,9 +48,13 @@ export class LiveMoves {
   async #tend(mark: Mark): Promise<void> {
     const { node, clock, log, marks } = this.#parts;
     const { guest, source } = mark.move;
-    let said = "";
+    const recorded = new AbortController();
+    this.#recorded.set(mark, recorded);
+    let [said, isWoken] = ["", false];
     for (let pause = FIRST_LOOK_MS; ; pause = Math.min(2 * pause, LAST_LOOK_MS)) {
-      await clock.sleep(pause, this.#signal).catch(() => undefined);
+      const signals = [this.#signal, isWoken ? undefined : recorded.signal].filter((signal) => signal !== undefined);
+      await clock.sleep(pause, AbortSignal.any(signals)).catch(() => undefined);
+      isWoken = recorded.signal.aborted;
       if (this.#signal?.aborted || marks.get(guest) !== mark) return;
       try {
         await (source === node ? this.#source : this.#target).settle(mark);
@@ -58,6 +64,13 @@ export class LiveMoves {
         said = message;
       }
     }
+  }
+
+  /** An object has changed. A mark whose handover is on record need not wait for its next look. */
+  poke(): void {
+    const { marks, records } = this.#parts;
+    for (const mark of marks.all())
+      if (isOnRecord(mark, records.guest(mark.move.guest))) this.#recorded.get(mark)?.abort("recorded");
   }
 
   /** See `Source.send`. */

@@ -131,8 +131,8 @@ export class Target {
     const { marks, mechanics, records } = this.#parts;
     const { move, phase, addresses = [] } = mark;
     const isWaiting = this.#waiting.has(mark);
-    if (this.#turns.isTaken(move.guest) && !isWaiting) return;
     if (phase === "Resumed") return this.#arrive(mark);
+    if (this.#turns.isTaken(move.guest) && !isWaiting) return;
     // The verdict comes by either way. Neither may wait for the other.
     if (phase === "Complete") mechanics.listen(move, addresses).catch(() => undefined);
     const isOrphan = !isWaiting && !this.#receiving.has(mark);

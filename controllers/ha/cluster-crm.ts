@@ -197,7 +197,9 @@ export class ClusterCrm {
     const { signal } = leadership;
     const now = clock.elapsedMs();
     const wallMs = clock.wallMs();
-    const sameRound = now - this.#lastRound < ROUND_MS;
+    // Requests are taken in full rounds, and somebody waits for a new Migration.
+    const isAsked = objects.migrations.some(({ status }) => status?.observedGeneration === undefined);
+    const sameRound = !isAsked && now - this.#lastRound < ROUND_MS;
     if (!sameRound) this.#lastRound = now;
     const before = this.#begin(objects, leadership.incarnation, now);
     const view = this.#view(objects, before, sameRound, { elapsedMs: now, wallMs });

@@ -14,6 +14,11 @@ export async function answerWithin<T>(clock: Clock, ms: number, who: string, ans
   }
 }
 
+/** The pause before the next look at something that was not ready: a quick end is seen soon, and a long wait costs little. */
+export function pollPauseMs(waitedMs: number): number {
+  return Math.min(200, Math.max(10, Math.round(waitedMs / 8)));
+}
+
 /** @returns whether the condition held within that time */
 export async function pollUntil(
   clock: Clock,
@@ -21,10 +26,11 @@ export async function pollUntil(
   withinMs: number,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  const deadline = clock.elapsedMs() + withinMs;
+  const began = clock.elapsedMs();
   while (!(await holds())) {
-    if (clock.elapsedMs() >= deadline) return false;
-    await clock.sleep(200, signal);
+    const waitedMs = clock.elapsedMs() - began;
+    if (waitedMs >= withinMs) return false;
+    await clock.sleep(pollPauseMs(waitedMs), signal);
   }
   return true;
 }

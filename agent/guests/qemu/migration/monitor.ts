@@ -2,12 +2,12 @@ import type { Clock } from "../../../../lib/clock.ts";
 import type { Host } from "../../../host/index.ts";
 import type { GuestKey } from "../../driver.ts";
 import { runtimeFolder } from "../../names.ts";
+import { pollPauseMs } from "../answer-within.ts";
 import { MIGRATION_MONITOR, SHARED_MONITOR } from "../monitors.ts";
 import { type Commands, QmpClient, type QmpEvent } from "../qmp.ts";
 
 /** QEMU answers nothing while it flushes its disks. */
 const TIMEOUT_MS = 60_000;
-const POLL_MS = 100;
 
 export interface MigrationInfo {
   readonly status?: string;
@@ -76,12 +76,13 @@ export class MigrationMonitor implements Disposable {
   }
 
   async until(holds: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
-    for (;;) {
+    for (const began = this.#clock.elapsedMs(); ; ) {
       signal.throwIfAborted();
       const woken = new AbortController();
       this.#woken = woken;
       if (await holds()) return;
-      if (!woken.signal.aborted) await this.#clock.sleep(POLL_MS, woken.signal).catch(() => {});
+      const pauseMs = pollPauseMs(this.#clock.elapsedMs() - began);
+      if (!woken.signal.aborted) await this.#clock.sleep(pauseMs, woken.signal).catch(() => {});
     }
   }
 
