@@ -41,7 +41,11 @@ export class NodeAgent {
     this.#parts = makeParts({
       ...options,
       log,
-      onChange: () => this.#lrm?.poke(),
+      onChange: () => {
+        if (this.#lrm === undefined) return;
+        this.#lrm.poke();
+        this.#parts.moves?.poke();
+      },
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
       sayNow: async (signal) => {
