@@ -6,6 +6,7 @@ import { whyNoLab } from "../lab/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import { atRest } from "./at-rest.ts";
 import { backups } from "./backups.ts";
+import { containers } from "./containers.ts";
 import { failover } from "./failover.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
@@ -39,6 +40,8 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   live             live migration beside virsh and stop-and-move: seconds, downtime and bytes, in a lab (root; minutes)
       --runs N         medians of so many rounds [3]
       --links LIST     Mbit/s of the link, each with a table; 0 for no limit [1000,0]
+  containers       how long a container is silent in a move and in a failover, beside lxc-start and rsync, in a lab (root; minutes)
+      --runs N         medians of so many [3]
   idle             what three hosts without guests cost: processor, memory, processes started (root; minutes)
       --seconds N      measured for so long, several times [20]
   intervals        20 guests that are replicated every 5 seconds, idle and writing: processor, pauses, API writes (root; minutes)
@@ -155,6 +158,11 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     if (!/^\d+(,\d+)*$/.test(values.links))
       throw new QuorateError("InvalidOption", `--links ${values.links}: give whole numbers, such as 1000,0`);
     return live({ runs: count("runs", 3), links: values.links.split(",").map(Number) });
+  },
+  containers: () => {
+    const why = whyNoLab();
+    if (why === undefined) return containers({ runs: count("runs", 3) });
+    console.log(`\ncontainers: not run: ${why}`);
   },
   idle: () => {
     const why = whyNoLab();

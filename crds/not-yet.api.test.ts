@@ -27,7 +27,6 @@ const SETTINGS: readonly [kind: NotYet["kind"], spec: object][] = [
       machine: { driver: "Libvirt" },
     },
   ],
-  ["Guest", { ...guest, ...machine, container: { config: "debian-12" } }],
 ];
 
 let controlPlane: ControlPlane;

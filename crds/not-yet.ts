@@ -16,7 +16,6 @@ export interface NotYet {
 
 export const NOT_YET: readonly NotYet[] = [
   { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
-  { kind: "Guest", field: "spec.container", instead: "the guest does not start; use machine or service" },
 ];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */

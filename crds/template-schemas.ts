@@ -47,7 +47,6 @@ function copyOf(schema: Schema, path: string, isOverride: boolean): Schema {
   return {
     ...(title && { title: properties === undefined ? title : `${prefix}${title.replace(/^Guest/, "")}` }),
     ...rest,
-    ...(path === "container" && { description: "A system container, run by LXC." }),
     ...(isOverride && { description: `As spec.${path}. Default: the template's.` }),
     ...(schema.type === "string" && rules !== undefined && { "x-kubernetes-validations": rules }),
     ...(needed?.length && { required: needed }),

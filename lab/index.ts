@@ -1,3 +1,4 @@
+export { ensureDebianContainer } from "./debian-container.ts";
 export { ensureDebianGuest } from "./debian-guest.ts";
 export { bootstrapDebian } from "./debian-root.ts";
 export type { LabHost } from "./host.ts";

@@ -166,6 +166,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       ...labs("lab"),
     ],
   },
+  containers: { about: "the life of a Debian container", only: labs("containers") },
   backups: { about: "backups, and restores in a new lab", only: labs("backups") },
   "backup-stores": {
     about: "random histories of backups on ZFS, all kinds of stores, and their failures",
