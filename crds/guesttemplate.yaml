@@ -466,7 +466,7 @@ spec:
                 container:
                   title: TemplateContainer
                   type: object
-                  description: A system container, run by LXC.
+                  description: A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
                   properties:
                     image:
                       type: string

@@ -2143,7 +2143,6 @@ export interface GuestSpec {
   machine?: GuestMachine;
   /**
    * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
-   * Not run by this version.
    */
   container?: GuestContainer;
   /**
@@ -3079,7 +3078,6 @@ export interface GuestNetworkData {
 
 /**
  * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
- * Not run by this version.
  */
 export interface GuestContainer {
   /**
@@ -3813,7 +3811,7 @@ export interface GuestTemplateSpec {
    */
   machine?: TemplateMachine;
   /**
-   * A system container, run by LXC.
+   * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
    */
   container?: TemplateContainer;
   /**
@@ -4095,7 +4093,7 @@ export interface TemplateNetworkData {
 }
 
 /**
- * A system container, run by LXC.
+ * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
  */
 export interface TemplateContainer {
   /**

@@ -20,8 +20,6 @@ spec:
   validations:
     - expression: '!(object.spec.?machine.?driver.orValue('''') == ''Libvirt'')'
       message: 'spec.machine.driver: Libvirt has no effect in this version: the guest does not start; use QEMU'
-    - expression: '!(object.spec.?container.hasValue())'
-      message: 'spec.container has no effect in this version: the guest does not start; use machine or service'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1690,9 +1690,7 @@ spec:
                 container:
                   title: GuestContainer
                   type: object
-                  description: >-
-                    A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start. Not run by
-                    this version.
+                  description: A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
                   x-kubernetes-validations:
                     - rule: '!has(self.idMap) || !has(self.privileged) || !self.privileged'
                       fieldPath: .idMap
