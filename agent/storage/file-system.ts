@@ -15,6 +15,8 @@ export interface FileSystem {
 /** Only root can enter it. It is not below a folder that anybody would remove with its content. */
 export const MOUNTS = "/run/quorate-volumes";
 
+/** Of unprivileged containers. A privileged one has all ids, but is taken not to use these. */
+const USUAL_RANGE = { hostId: 100_000, count: 65_536 };
 /** For rsync. By checksum, because a file may change and keep its size and time. */
 const EXACTLY = ["-aHAXSx", "--numeric-ids", "--checksum", "--modify-window=-1"];
 
@@ -51,9 +53,9 @@ export async function fillFileSystem(
 
 /** Files of another id map would belong to nobody in the container. Only the top folder is looked at. @throws QuorateError ImageRefused */
 export async function requireOwners(host: Host, folder: string, { idMap }: FileSystem): Promise<void> {
-  const ranges = rangesOf(idMap ?? [{ containerId: 0, hostId: 0, count: 65_536 }], "User");
   const owner = Number(await askAboutFile(host, "stat", ["-c", "%u"], folder));
-  if (ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count)) return;
+  const isIn = ({ hostId, count }: typeof USUAL_RANGE) => owner >= hostId && owner < hostId + count;
+  if (idMap === undefined ? !isIn(USUAL_RANGE) : rangesOf(idMap, "User").some(isIn)) return;
   throw new QuorateError(
     "ImageRefused",
     `${folder} belongs to uid ${owner} of the host, which the container does not have; give it the id map, or the privilege, with which these files were made`,
