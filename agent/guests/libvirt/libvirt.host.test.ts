@@ -202,6 +202,16 @@ describe("a domain", { skip }, () => {
     }
   });
 
+  test("is ended when its watchdog has paused it, and the failure is told", async () => {
+    await putXml(n1, xmlWith("<watchdog model='ib700' action='pause'/>"));
+    await start();
+    await monitor(n1, "o/b 0x443 15");
+    await until("the watchdog", async () => (await stateOn(n1)).fault !== undefined, WITHIN_MS);
+    await n1.guests.reconcile(definition());
+    const { state, fault } = (await n1.guests.here([guest], "lab", "n1")).get("web1");
+    assert.deepEqual([state, fault.reason], ["Stopped", "WatchdogFired"]);
+  });
+
   test("is refused with the cause, and nothing is left of it", async () => {
     const refuses = async (message: RegExp, machine?: object) => {
       await assert.rejects(start(machine), { message });
@@ -282,6 +292,11 @@ describe("a domain", { skip }, () => {
     await Promise.all([n2.guests.live.abort(definition()), n1.guests.live.discard(definition())]);
     await putXml(n1, xmlWith());
     await send(n2, n1);
+    for (const node of [n1, n2]) {
+      await node.killLibvirtd();
+      await node.startLibvirtd();
+      assert.equal(await node.virsh(`domstate ${NAME}`), "paused", "a new libvirtd resumes neither end");
+    }
     await handOver(n2, n1);
   });
 
