@@ -51,7 +51,10 @@ export function hostAt(reach: StorageHost["reach"]): Host {
       return exitCode === 0 ? Buffer.from(stdout) : undefined;
     },
     writeFileAtomic: async (path, input, { mode }) =>
-      void (await commands.run("install", ["-D", "-m", mode.toString(8), "/dev/stdin", path], { timeoutMs, input })),
+      void (await commands.run("sh", ["-c", 'cat | install -D -m "$0" /dev/stdin "$1"', mode.toString(8), path], {
+        timeoutMs,
+        input,
+      })),
     removeFile: async (path) => void (await commands.run("rm", ["-f", path], { timeoutMs })),
     folders: {
       list: async (path) =>

@@ -92,7 +92,14 @@ export async function requireIdMaps(zfs: ZfsCli, { idMap }: FileSystem): Promise
 /** Streams and clones carry no properties, and inherited ones change with a rename. So each host sets all of them on the dataset itself. */
 async function settle(zfs: ZfsCli, dataset: string, state: Settings): Promise<void> {
   const { openZfs } = await zfs.features();
-  const switches = { devices: "off", setuid: "off", exec: "on", snapdir: "hidden", ...(openZfs && ATTRIBUTES) };
+  // Without relatime, each read would be a change to replicate.
+  const switches = {
+    devices: "off",
+    setuid: "off",
+    exec: "on",
+    snapdir: "hidden",
+    ...(openZfs && { ...ATTRIBUTES, relatime: "on" }),
+  };
   const has = (await zfs.propertiesOnlyOf([dataset], Object.keys(switches))).get(dataset);
   if (has === undefined) throw new QuorateError("DataMissing", `${dataset} is not on this host`);
   const local = new Map([...has].filter(([, { local }]) => local));
