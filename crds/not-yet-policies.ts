@@ -6,8 +6,8 @@ const HEADER =
   "# Made of crds/not-yet.ts: make generate. Who sets what this version does not act on is warned; nothing is refused.\n";
 
 /** The admission policies that warn, one for each kind, as YAML. */
-export function renderNotYetPolicies(): string {
-  const kinds = Map.groupBy(NOT_YET, ({ kind }) => kind);
+export function renderNotYetPolicies(list: readonly NotYet[] = NOT_YET): string {
+  const kinds = Map.groupBy(list, ({ kind }) => kind);
   const documents = [...kinds].flatMap(([kind, settings]) => {
     const { group, names } = manifestOf(kind).spec;
     const name = `quorate-not-yet-${names.singular}`;
@@ -43,7 +43,13 @@ export function renderNotYetPolicies(): string {
 /** The same, as a table of a page. */
 export function notYetTable(): string {
   const rows = NOT_YET.map((each) => `| ${each.kind} | \`${settingOf(each)}\` | ${each.instead} |\n`);
-  return ["| kind | setting | in this version |\n", "|---|---|---|\n", ...rows].join("");
+  if (rows.length === 0) return "Each setting that the API accepts has its effect.\n";
+  return [
+    "The API accepts these settings with a warning:\n\n",
+    "| kind | setting | in this version |\n",
+    "|---|---|---|\n",
+    ...rows,
+  ].join("");
 }
 
 function warningOf(each: NotYet): string {

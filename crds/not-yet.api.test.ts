@@ -6,11 +6,18 @@ import { type ControlPlane, whyNoControlPlane } from "../kube/testing/control-pl
 import { until } from "../kube/testing/until.ts";
 import { API_VERSION } from "./index.ts";
 import { NOT_YET, type NotYet, settingOf } from "./not-yet.ts";
+import { renderNotYetPolicies } from "./not-yet-policies.ts";
 import { startApi } from "./testing/index.ts";
 
 const skip = whyNoControlPlane() ?? false;
 const guest = { vmid: 100, initialNodeName: "n1", resources: { cpu: 1, memory: "64Mi" } };
 const machine = { volumes: [{ name: "root", storageName: "local", size: "1Gi" }] };
+
+/** With one that is made up, so that the policies are tested while the list is empty. */
+const LISTED: readonly NotYet[] = [
+  ...NOT_YET,
+  { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "nothing happens" },
+];
 
 /** Objects that are in order without a setting. */
 const SOUND: Record<NotYet["kind"], object> = {
@@ -33,7 +40,7 @@ let controlPlane: ControlPlane;
 before(async () => {
   if (skip) return;
   controlPlane = await startApi();
-  await controlPlane.kubectl(["apply", "--server-side", "-f", join(import.meta.dirname, "admission/not-yet.yaml")]);
+  await controlPlane.kubectl(["apply", "--server-side", "-f", "-"], { input: renderNotYetPolicies(LISTED) });
   await controlPlane.kubectl([
     "apply",
     "--server-side",
@@ -62,7 +69,7 @@ it("warns of each setting that has no effect", { skip }, async () => {
   const warned = await Promise.all(
     SETTINGS.map(async ([kind, spec]) => (await warnings(kind, spec)).map((setting) => `${kind} ${setting}`)),
   );
-  const all = NOT_YET.map((each) => `${each.kind} ${settingOf(each)}`);
+  const all = LISTED.map((each) => `${each.kind} ${settingOf(each)}`);
   assert.deepEqual([...new Set(warned.flat())].sort(), all.sort());
 });
 

@@ -14,9 +14,7 @@ export interface NotYet {
   readonly instead: string;
 }
 
-export const NOT_YET: readonly NotYet[] = [
-  { kind: "Guest", field: "spec.machine.driver", value: "Libvirt", instead: "the guest does not start; use QEMU" },
-];
+export const NOT_YET: readonly NotYet[] = [];
 
 /** As a person writes it: `spec.fencing.mode: Hardware`. */
 export function settingOf({ field, value }: NotYet): string {

@@ -2,8 +2,10 @@
 {{- $accounts := printf "system:serviceaccount:%s:quorate-" .Release.Namespace }}
 {{- $election := .Values.leaderElection.namespace | squote }}
 {{- range $path, $_ := .Files.Glob "files/admission/*.yaml" }}
+{{- if contains "apiVersion:" ($.Files.Get $path) }}
 ---
 {{ $.Files.Get $path | replace "system:serviceaccount:quorate:quorate-" $accounts | replace "'kube-system'" $election | trim }}
+{{- end }}
 {{- end }}
 {{- /* Former names are translated where the API server can mutate. Elsewhere the definitions refuse them, and name the new field. */}}
 {{- $version := "" }}
