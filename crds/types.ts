@@ -2833,7 +2833,8 @@ export interface GuestVolume {
  */
 export interface GuestMachine {
   /**
-   * QEMU: run as a systemd unit of the host. Libvirt: not run by this version. Default QEMU. Cannot change.
+   * QEMU: run as a systemd unit of the host. Libvirt: run as a transient domain of the host's libvirt. Default QEMU.
+   * Cannot change.
    */
   driver: MachineDriver;
   /**
@@ -2931,7 +2932,8 @@ export interface GuestMachine {
 }
 
 /**
- * QEMU: run as a systemd unit of the host. Libvirt: not run by this version. Default QEMU. Cannot change.
+ * QEMU: run as a systemd unit of the host. Libvirt: run as a transient domain of the host's libvirt. Default QEMU.
+ * Cannot change.
  */
 export type MachineDriver = "QEMU" | "Libvirt";
 export const MachineDriver = ["QEMU", "Libvirt"] as const;

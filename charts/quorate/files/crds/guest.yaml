@@ -1290,7 +1290,9 @@ spec:
                         - QEMU
                         - Libvirt
                       default: QEMU
-                      description: 'QEMU: run as a systemd unit of the host. Libvirt: not run by this version. Default QEMU. Cannot change.'
+                      description: >-
+                        QEMU: run as a systemd unit of the host. Libvirt: run as a transient domain of the host's libvirt. Default QEMU. Cannot
+                        change.
                     image:
                       type: string
                       minLength: 1
