@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { Turns } from "../../turns.ts";
-import { COPY_TIMEOUT_MS, DISK_FILE, growDiskFile, requireSize } from "../disk-file.ts";
+import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE, growDiskFile, requireSize } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 /** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
@@ -41,9 +41,17 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
         );
       if (access === "Writable") await zfs.set(dataset, own, { ...inUse, ...(await tuning(zfs, dataset)) });
       // Userland ZFS does not heed the property readonly when it mounts.
+      const toRead = (await zfs.features()).openZfs ? "ro,nosuid,nodev" : "ro";
       if (own.get("mounted")?.value !== "yes")
-        await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", "ro"] : []), dataset);
-      return `${mountpoint}/${DISK_FILE}`;
+        await zfs.change("mount", ...(access === "ReadOnly" ? ["-o", toRead] : []), dataset);
+      const disk = `${mountpoint}/${DISK_FILE}`;
+      // The dataset may come from another site. A link or a device would give its guest, or a backup, data of this host.
+      if ((await askAboutFile(host, "stat", ["-c", "%F"], disk))?.includes("regular") === false)
+        throw new QuorateError(
+          "StreamRefused",
+          `${disk} is no plain file, so it is not used; find out where ${dataset} is from`,
+        );
+      return disk;
     },
     grow: (_dataset, own, sizeBytes) => growDiskFile(host, `${own.get("mountpoint")?.value}/${DISK_FILE}`, sizeBytes),
     async close(dataset, own) {
@@ -57,13 +65,19 @@ export function fileFormat(zfs: ZfsCli, host: Host): ZfsFormat {
  * What a dataset still lacks to hold a disk file. Streams and clones carry no properties, so this is asked whenever a disk is opened.
  * A write of a guest makes a whole record to store and to replicate, 128 KiB by default. A file keeps the record size that it was made with.
  * Direct I/O bypasses the ARC, and fails when the guest changes a buffer during the write.
+ * The source decides what else is in the dataset, so the host trusts no devices and no setuid programs there.
  */
 async function tuning(zfs: ZfsCli, dataset: string): Promise<Settings> {
-  const { directIo } = await zfs.features();
-  const [recordsize, direct = "local"] = await zfs.sources(dataset, "recordsize", ...(directIo ? ["direct"] : []));
+  const { directIo, openZfs } = await zfs.features();
+  const names = ["recordsize", ...(directIo ? ["direct"] : []), ...(openZfs ? ["setuid"] : [])];
+  const sources = await zfs.sources(dataset, ...names);
+  const [recordsize, direct = "local", setuid = "local"] = ["recordsize", "direct", "setuid"].map(
+    (name) => sources[names.indexOf(name)],
+  );
   return {
     ...(recordsize === "default" ? { recordsize: "16K" } : {}),
     ...(direct === "local" ? {} : { direct: "disabled" }),
+    ...(setuid === "local" ? {} : { setuid: "off", devices: "off" }),
   };
 }
 

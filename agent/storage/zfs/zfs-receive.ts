@@ -3,6 +3,7 @@ import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
+import { isFileSystem } from "./zfs-file-system.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
 import { markCommands, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
@@ -76,6 +77,8 @@ export class ZfsReceiver {
     if (own === undefined)
       throw new QuorateError("DataMissing", `${dataset} is not here any more; the next run sends all of it`);
     if (format.isFileSystem) requireType(dataset, own, format.type);
+    else if (isFileSystem(own))
+      throw new QuorateError("NameTaken", `${dataset} is a file system, and its guest needs a disk; rename it`);
     await keys.load(own);
     await format.close(dataset, own);
     if (stream.resumes) requirePartial(dataset, own, stream);

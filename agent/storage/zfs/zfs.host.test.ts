@@ -42,6 +42,17 @@ test("a volume is made once, sparse, and is never made again over its data", { s
   assert.equal(await sh(`stat -c %s ${path}`), String(64 * MIB));
 });
 
+test("a disk that is a link to a file of the host is neither started nor read", { skip }, async () => {
+  const [id, version] = [{ vmid: 160, volume: "root" }, "quorate-160-0-20261121T000000Z"];
+  const { path } = await storage.ensureVolume(id, { sizeBytes: MIB });
+  await sh(`touch /run/of-host; ln -sf /run/of-host ${path}`);
+  await replication().snapshot([id], version, "160-0");
+  await assert.rejects(storage.activate(id), /is no plain file/);
+  await assert.rejects(storage.snapshots?.open(id, version, "test") ?? assert.fail(), /is no plain file/);
+  await storage.snapshots?.close(id, "test");
+  await storage.destroy?.(id);
+});
+
 test("a small write makes a small difference, unless the storage has a record size of its own", { skip }, async (t) => {
   await zfs.zfs("create", "-o", "recordsize=128K", "tank/large");
   const differences = [];
