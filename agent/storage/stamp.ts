@@ -12,6 +12,8 @@ export interface Stamp {
   readonly dataTime: string;
   /** Of a mirror's snapshot: `GuestMirror.status.epoch` at the site that made it. */
   readonly epoch?: number;
+  /** Of a mirror's snapshot: how many volumes have it when its run is complete. */
+  readonly volumes?: number;
 }
 
 /** Placement puts the run and the sequence into one safe integer. */
@@ -50,10 +52,13 @@ export function nextStamp(
 
 /** The stamp in a value from a disk or from another node. Undefined if it is none. */
 export function asStamp(value: unknown): Stamp | undefined {
-  const { run, sequence, final, dataTime, epoch } = (value ?? {}) as Record<string, unknown>;
+  const { run, sequence, final, dataTime, epoch, volumes } = (value ?? {}) as Record<string, unknown>;
   const time = typeof dataTime === "string" && /^\d{4}-/.test(dataTime) ? Date.parse(dataTime) : Number.NaN;
   if (!isWithin(run, 1, MAX_RUN) || !isWithin(sequence, 0, MAX_SEQUENCE) || Number.isNaN(time)) return undefined;
-  const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && { epoch };
+  const ofMirror = isWithin(epoch, 1, Number.MAX_SAFE_INTEGER) && {
+    epoch,
+    ...(isWithin(volumes, 1, MAX_RUN) && { volumes }),
+  };
   return { run, sequence, ...(final === true && { final }), dataTime: rfc3339(time), ...ofMirror };
 }
 
