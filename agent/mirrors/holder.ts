@@ -108,14 +108,14 @@ export class Holder {
       // Of a guest that is refused, the last report stays.
       if (volumes.length === 0) return;
       let held = await this.#ours(mirror, volumes);
-      entry = entryOf(node, held);
+      entry = entryOf(node, held, volumes.length);
       if (await this.#change(mirror, volumes, held, signal)) held = await this.#ours(mirror, volumes);
       const isCounted = role === "Standby" && peer(mirror.spec.peerName)?.spec.accept?.room !== undefined;
       const [forwarding] = this.#targetsOf(mirror).flatMap(
         (to) => this.#failures.get(`${mirror.metadata.name} ${to}`) ?? [],
       );
       entry = {
-        ...entryOf(node, held),
+        ...entryOf(node, held, volumes.length),
         ...(isCounted && { bytes: await usedBy(volumes, this.#parts) }),
         ...forwarding,
       };
@@ -223,9 +223,9 @@ export class Holder {
   }
 }
 
-function entryOf(name: string, held: readonly Held[]): MirrorVolumes {
+function entryOf(name: string, held: readonly Held[], wanted: number): MirrorVolumes {
   const states = held.map(({ state }) => state);
-  const set = usableSet(states);
+  const set = usableSet(states, wanted);
   const used = held.filter(({ state }) => set?.volumes.includes(state) ?? true);
   if (used[0] === undefined) return { name };
   const role = used.every(isOwn) ? "Primary" : used.some(isOwn) ? undefined : "Standby";

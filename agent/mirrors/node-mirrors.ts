@@ -8,6 +8,7 @@ import {
   MIRROR_ANNOTATION,
   receives,
   volumeUidOf,
+  WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -20,6 +21,7 @@ import {
   type TlsIdentity,
   type Verdict,
 } from "../replication/index.ts";
+import { ownerId } from "../storage/index.ts";
 import { watchOf } from "../watch.ts";
 import { Contact } from "./contact.ts";
 import { Endings } from "./endings.ts";
@@ -113,13 +115,21 @@ export class NodeMirrors {
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
   }
 
-  /** The objects may be from a backup. @throws StartRefused if the guest's volumes here know of a later promotion than its GuestMirror */
+  /** The objects may be lost, or from a backup. @throws StartRefused if the guest's volumes here know that it may run at the peer */
   async requireDisks(guest: Guest): Promise<void> {
     const { client, storages, namespace, node } = this.#parts;
-    const { name, annotations } = guest.metadata;
-    if (annotations?.[MIRROR_ANNOTATION] === undefined) return;
+    const { name, annotations = {} } = guest.metadata;
     const volumes = storages.replicatedVolumes(guest).filter(({ storage }) => storages.of(storage)?.replication);
-    const epoch = epochOn((await heldOf(volumes, this.#parts)).map(({ state }) => state));
+    const held = heldOf(volumes, this.#parts);
+    if (annotations[MIRROR_ANNOTATION] === undefined) {
+      // A storage that fails is the matter of the start's next steps.
+      const copies = await held.catch(() => []);
+      const isStandby = copies.some(({ volume, state }) => state.replicaOf === ownerId(volume.vmid, "mirror"));
+      if (!isStandby || annotations[WITHOUT_PEER_ANNOTATION] !== undefined) return;
+      const message = `Guest "${name}" is not started: its disks on ${node} are the standby copy of a mirror, so it may run at the peer. Pair the sites and promote it; or, if it runs nowhere else: kubectl annotate guest ${name} -n ${namespace} ${WITHOUT_PEER_ANNOTATION}=true`;
+      throw new StartRefused("WaitsForPeer", message);
+    }
+    const epoch = epochOn((await held).map(({ state }) => state));
     const { status } = (await client.get(GUEST_MIRRORS, { namespace, name })) ?? {};
     if (epoch <= (status?.epoch ?? 0)) return;
     const message = `Guest "${name}" is not started: its disks on ${node} are of epoch ${epoch}, and its GuestMirror is of an earlier one. It may run at the peer`;

@@ -191,7 +191,8 @@ export class Receiver {
     // The Guest's number follows the disks, so it counts only until something has come in this epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = versions.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
-    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime: told?.dataTime, epoch: sender.epoch });
+    const { dataTime, epoch, volumes } = told;
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
   }

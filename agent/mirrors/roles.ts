@@ -1,7 +1,7 @@
 /** Changes the role of a mirror's volumes on this node. Each change can be interrupted and repeated. The guest has no process. */
 import { QuorateError } from "../../lib/errors.ts";
 import { turnIntoCopy } from "../owner/index.ts";
-import { epochOn, newestCompleteSet } from "../replication/index.ts";
+import { epochOn } from "../replication/index.ts";
 import { type GuestVolume, inspectVolumes, ownerId, snapshotName, type VolumeState } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { driverOf, usableSet } from "./volumes.ts";
@@ -33,6 +33,7 @@ export async function release(own: readonly Held[], parts: MirrorParts): Promise
     return turnIntoCopy(
       own.map(({ volume, state }) => [volume, state] as const),
       parts,
+      ownerId(own[0]?.volume.vmid ?? 0, "mirror"),
     );
   for (const { volume, replication, newest } of ends)
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
@@ -55,16 +56,23 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   // An agent may have died while it rolled a volume back. Then the volume has lost its name.
   for (const volume of volumes) await driverOf(parts, volume).replication.finishBranch(volume);
   const found = await heldOf(volumes, parts);
-  const set = usableSet(found.map(({ state }) => state));
+  const set = usableSet(
+    found.map(({ state }) => state),
+    volumes.length,
+  );
   const held = found.filter(({ state }) => set?.volumes.includes(state));
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
   const job = ownerId(held[0].volume.vmid, "mirror");
-  const { ahead = [] } = newestCompleteSet(set.volumes) ?? {};
+  // It came with a run that did not complete, and would not fit the others.
+  for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
+    await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());
+    ofNode.onKept();
+  }
   for (const { volume, state } of held.filter((one) => !isOwn(one))) {
     const driver = driverOf(parts, volume);
     const version = state.versions.find(({ name }) => name === set.name);
-    if (version !== undefined && ahead.includes(state)) {
+    if (version !== undefined && (version !== state.versions.at(-1) || (state.writtenBytes ?? 0) > 0)) {
       const kept = await driver.replication.branchOff(volume, job, version, clock.wallMs());
       log.warn({ volume: volume.volume, kept }, `goes on from ${set.name}; newer data are kept beside it`);
       ofNode.onKept();

@@ -5,6 +5,8 @@ import { driverOf, notAccepted, type SizedVolume } from "./volumes.ts";
 
 /** A stream is longer than its data: with blocks of 4 KiB, by 8 %. */
 const OVERHEAD = 1.25;
+/** The files of a container may be stored compressed, and each has its own records in a stream. */
+const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
 /** Ends a peer's stream when it is longer than its volume, or than the room that the peer has left. Nothing of it stays. */
@@ -28,8 +30,7 @@ export class Room {
     const { replication } = driverOf(this.#parts, volume);
     const leftBytes =
       grant.roomBytes === undefined ? Infinity : grant.roomBytes - (await usedBy(grant.volumes, this.#parts));
-    // The files of a container may be stored compressed, and each has its own records in a stream.
-    const mostBytes = stream.isFileSystem ? Infinity : volume.sizeBytes * OVERHEAD + SLACK_BYTES;
+    const mostBytes = volume.sizeBytes * (stream.isFileSystem ? FILES_OVERHEAD : OVERHEAD) + SLACK_BYTES;
     const what = `volume "${volume.volume}" of guest "${name}"`;
     if (leftBytes <= 0) throw notAccepted(peer, `more data for ${what}`, "room");
     const receiving = await replication.receive(volume, stream);

@@ -1,8 +1,7 @@
 /** A mirror's volumes and snapshots under the names of this site. Pure. */
 import { bytesOf, type GuestMirror, volumeUidOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { newestCompleteSet } from "../replication/index.ts";
-import type { GuestVolume, StorageDriver, VolumeRef, VolumeState } from "../storage/index.ts";
+import type { GuestVolume, StorageDriver, Version, VolumeRef, VolumeState } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 
 export interface SizedVolume extends GuestVolume {
@@ -43,15 +42,26 @@ export function withVmid(vmid: number, name: string): string {
   return name.replace(/^(quorate-)?[0-9]+-/, `$1${vmid}-`);
 }
 
-/** The newest snapshot from which the guest can go on, with its volumes. One that was added later counts only when a run has completed. */
-export function usableSet(states: readonly VolumeState[]): { name: string; volumes: VolumeState[] } | undefined {
-  const begins = ({ versions }: VolumeState) => versions[0]?.createdAt ?? 0;
-  const volumes = states.filter(({ versions }) => versions.length > 0).sort((a, b) => begins(a) - begins(b));
-  for (; volumes.length > 0; volumes.pop()) {
-    const set = newestCompleteSet(volumes);
-    if (set !== undefined) return { name: set.name, volumes };
-  }
-  return undefined;
+/**
+ * The newest snapshot from which the guest can go on, with its volumes. All volumes of its run must have it. So one that was added later counts only when
+ * a run has completed with it.
+ * @param wanted how many volumes the guest has. One of an earlier run may have been taken from it
+ */
+export function usableSet(
+  states: readonly VolumeState[],
+  wanted: number,
+): { name: string; volumes: VolumeState[] } | undefined {
+  const having = Map.groupBy(
+    states.flatMap((state) => state.versions.map(({ name }) => ({ name, state }))),
+    ({ name }) => name,
+  );
+  const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
+  const isWhole = ({ name, job, stamp }: Version) =>
+    job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? states.length, wanted);
+  const sets = states.flatMap(({ versions }) => versions.findLast(isWhole) ?? []);
+  return sets
+    .map(({ name }) => ({ name, volumes: volumesOf(name) }))
+    .sort((a, b) => b.volumes.length - a.volumes.length)[0];
 }
 
 export type Replicable = StorageDriver & Required<Pick<StorageDriver, "replication">>;

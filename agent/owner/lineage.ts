@@ -4,6 +4,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import {
   type GuestVolume,
+  type JobId,
   nextStamp,
   type Storages,
   snapshotName,
@@ -42,10 +43,12 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
 /**
  * Turns disks that the guest left here in an earlier run into a copy of their last state. So the guest goes on from them as from any copy, and what
  * other nodes have of later runs becomes a branch. It can be interrupted and repeated.
+ * @param copyOf whose copy they become [that of a move without a job]
  */
 export async function turnIntoCopy(
   disks: readonly (readonly [GuestVolume, VolumeState])[],
   { clock, storages }: Parts,
+  copyOf?: JobId,
 ): Promise<void> {
   const states = disks.map(([, state]) => state);
   const job = `${disks[0]?.[0].vmid}-0`;
@@ -68,6 +71,6 @@ export async function turnIntoCopy(
   for (const [volume] of disks) {
     const { driver, replication } = driverOf(volume);
     const newest = (await driver.inspect([volume]))[0]?.versions.at(-1);
-    if (newest?.name === name) await replication.becomeCopy(volume, job, newest);
+    if (newest?.name === name) await replication.becomeCopy(volume, copyOf ?? job, newest);
   }
 }

@@ -3,6 +3,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import {
   inspectVolumes,
   jobVmid,
+  makerOf,
   type Others,
   type StorageDriver,
   type Version,
@@ -42,7 +43,13 @@ export function forward(
   return parts.target.session(async () => {
     const here = await inspectVolumes(volumes, driverOf);
     const name = newestCompleteSet(here)?.name;
-    if (name === undefined || here.some(({ replicaOf }) => replicaOf !== job)) return 0;
+    if (
+      name === undefined ||
+      here[0] === undefined ||
+      makerOf(here[0].id, name) !== job ||
+      here.some(({ replicaOf }) => replicaOf !== job)
+    )
+      return 0;
     const there = await parts.target.describe(volumes);
     const tidy: (() => Promise<unknown>)[] = [];
     let bytes = 0;

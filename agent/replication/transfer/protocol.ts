@@ -40,6 +40,7 @@ const stamp = record({
   final: optional(only(true)),
   dataTime: text,
   epoch: optional(number),
+  volumes: optional(number),
 });
 
 const operation = record({ op: text });
