@@ -6,10 +6,12 @@ export function networksOf({ machine, container }: GuestSpec): readonly Omit<Gue
   return (machine ?? container)?.networks ?? [];
 }
 
-/** Without its image, and all that two guests must not share. */
+/** Without its image, and all that two guests must not share. `config` and a writable host folder could lead it to the original's data. */
 export function cloneOfContainer({
   image: _image,
   hostname: _name,
+  config: _config,
+  hostFolders,
   networks,
   ...rest
 }: GuestContainer): GuestContainer {
@@ -18,7 +20,8 @@ export function cloneOfContainer({
     ...(vlan !== undefined && { vlan }),
     ...(dhcp !== undefined && { dhcp }),
   }));
-  return { ...rest, ...(own && { networks: own }) };
+  const folders = hostFolders?.map((folder) => ({ ...folder, readOnly: true }));
+  return { ...rest, ...(own && { networks: own }), ...(folders && { hostFolders: folders }) };
 }
 
 /** What the container wants of its host and the Cluster does not allow, with the remedy. */

@@ -2,6 +2,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";
 import type { ActiveVolume, StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { DeviceNumber, Disk, GuestDefinition } from "./driver.ts";
+import { invalid } from "./names.ts";
 
 type FindStorage = (name: string) => StorageDriver | undefined;
 
@@ -21,6 +22,10 @@ export async function activateVolumes(host: Host, guest: GuestDefinition, find: 
   for (const ref of guest.volumes) {
     const storage = storageOf(guest, ref, find);
     const active = await storage.activate(ref, guest.uid, ref.fileSystem);
+    if (active.isFileSystem === true && ref.fileSystem === undefined)
+      throw invalid(
+        `volume "${ref.volume}" of guest "${guest.name}" holds the files of a container; make the Guest a container, or give it another volume`,
+      );
     // A volume that cannot grow must not keep its guest from starting; the driver reports it.
     if (ref.isState !== true) await storage.grow(ref, ref.sizeBytes).catch(() => false);
     disks.push(await diskAt(host, ref.volume, active));

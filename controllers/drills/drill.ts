@@ -113,16 +113,9 @@ export function cloneOf(
   };
 }
 
-/** It reaches neither the real network nor, for writing, the real guest's folders. `config` could give it both. */
-function cutOff(
-  { config: _config, networks = [], hostFolders, ...rest }: GuestContainer,
-  bridge: string | undefined,
-): GuestContainer {
-  return {
-    ...rest,
-    networks: bridge === undefined ? [] : networks.map(({ vlan: _vlan, ...network }) => ({ ...network, bridge })),
-    ...(hostFolders && { hostFolders: hostFolders.map((folder) => ({ ...folder, readOnly: true })) }),
-  };
+function cutOff({ networks = [], ...rest }: GuestContainer, bridge: string | undefined): GuestContainer {
+  const own = bridge === undefined ? [] : networks.map(({ vlan: _vlan, ...network }) => ({ ...network, bridge }));
+  return { ...rest, networks: own };
 }
 
 /** Undefined: it is open. */

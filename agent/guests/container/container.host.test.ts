@@ -14,7 +14,7 @@ const skip = btrfsMissing() || (existsSync("/usr/bin/lxc-start") ? false : "lxc 
 
 /** A host with a network, a /run and a btrfs of its own. Its volumes are as a storage has them: without setuid, and out of the container's reach. */
 const HOST = `
-mount -t tmpfs tmpfs /run; mkdir /run/cgroup /run/films; mount --rbind /sys/fs/cgroup /run/cgroup
+mount -t tmpfs -o mode=755 tmpfs /run; mkdir /run/cgroup /run/films; mount --rbind /sys/fs/cgroup /run/cgroup
 mount -t sysfs sysfs /sys; mount --move /run/cgroup /sys/fs/cgroup
 ip link add br0 type bridge forward_delay 0; ip address add 192.0.2.1/24 dev br0; ip link set br0 up
 echo film >/run/films/one; chmod 777 /run/films; ln -s films /run/link; echo host >/run/precious
@@ -29,7 +29,10 @@ for name in root privileged; do (
 ) done
 chown -hR 100000:100000 root data; cd /; exec sleep infinity`;
 
-const allowed = { allowPrivileged: true, hostFolders: [{ path: "/run/films" }, { path: "/run/link" }] };
+const allowed = {
+  allowPrivileged: true,
+  hostFolders: [{ path: "/run/films" }, { path: "/run/link" }, { path: "/run/films/old" }],
+};
 const eth0 = { name: "eth0", bridge: "br0", address: "192.0.2.10/24", gateway: "192.0.2.1" };
 const ct = {
   ...containerProcess({ namespace: `test${process.pid}`, name: "ct" }),
@@ -175,12 +178,28 @@ describe("a container of LXC", { skip }, () => {
   test("gets no link of its own or of the host followed", async () => {
     const folder = { name: "link", hostPath: "/run/link", mountPath: "/mnt" };
     await assert.rejects(start({ hostFolders: [folder] }), /has a symbolic link/);
+    await sh("mkdir /run/films/old");
+    await assert.rejects(
+      start({ hostFolders: [{ ...folder, hostPath: "/run/films/old" }] }),
+      /only root write to \/run\/films,/,
+    );
     await sh("cd /run/private/pool/root; ln -s /run out; rm -rf root/.ssh; ln -s /run root/.ssh");
     await assert.rejects(start({ mountPaths: { data: "/out/data" } }), /cannot mount anything at \/out\/data/);
     await start();
     const { fault } = await driver.reconcile(ct, {});
     assert.match(fault.message, /authorized_keys was not written \(\/root\/.ssh is a link/);
     await sh("test ! -e /run/data; test ! -e /run/authorized_keys");
+  });
+
+  test("reads further configuration that only root can change", async () => {
+    const file = "/var/lib/quorate/images/more.conf";
+    await sh(
+      `mount -t tmpfs tmpfs /var/lib; echo 'lxc.uts.name = other' | install -D -m 644 -o 1000 /dev/stdin ${file}`,
+    );
+    await assert.rejects(start({ config: "more.conf" }), /others than root can change/);
+    await sh(`chown 0 ${file}`);
+    await start({ config: "more.conf" });
+    assert.equal(await inside("hostname"), "other");
   });
 
   test("tells why it does not start", async () => {

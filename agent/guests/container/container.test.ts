@@ -120,8 +120,19 @@ test("a container needs a node with LXC and its bridges", () => {
   assert.equal(why({ containers, machines }), undefined);
 });
 
-test("a clone has neither the name nor the addresses of its source", () => {
+test("a clone has neither the name nor the addresses of its source, and cannot write to its data", () => {
   const own = { address: "192.0.2.1/24", ipv6Address: "2001:db8::1/64", macAddress: "52:54:00:00:00:01" };
-  const container = { image: "debian", hostname: "a", nesting: true, networks: [{ ...eth0, ...own }] };
-  assert.deepEqual(cloneSpec({ container }, { copyOf: "a" }).container, { nesting: true, networks: [eth0] });
+  const container = {
+    image: "debian",
+    hostname: "a",
+    config: "a.conf",
+    hostFolders: [{ name: "f" }],
+    nesting: true,
+    networks: [{ ...eth0, ...own }],
+  };
+  assert.deepEqual(cloneSpec({ container }, { copyOf: "a" }).container, {
+    nesting: true,
+    networks: [eth0],
+    hostFolders: [{ name: "f", readOnly: true }],
+  });
 });

@@ -4,6 +4,7 @@ import { type Host, UntrustedTree } from "../../host/index.ts";
 import type { GuestKey, StartOptions } from "../driver.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
 import { requireBridge, unplug } from "../qemu/index.ts";
+import { changeableByOthers } from "../root-only.ts";
 import { HostUnits } from "../units.ts";
 import { checkContainer } from "./check.ts";
 import { named, programPaths } from "./lxc.ts";
@@ -66,6 +67,11 @@ async function requireLxc(host: Host, { name, spec: { config } }: Container): Pr
       "ImageMissing",
       `guest "${name}": no ${imageFile(config)} on this node; put it there on every node`,
     );
+  // Its hooks run as the host's root.
+  if (config !== undefined && (await changeableByOthers(host, [imageFile(config)])) !== undefined)
+    throw invalid(
+      `guest "${name}": others than root can change ${imageFile(config)}; chown it to root, and chmod it to 644`,
+    );
   const hasAppArmor = String(await host.readFile("/sys/module/apparmor/parameters/enabled")).startsWith("Y");
   const idMapHelpers = [...(await programPaths(host, "newuidmap")), ...(await programPaths(host, "newgidmap"))];
   return { seccomp, hasAppArmor, idMapHelpers };
@@ -76,9 +82,18 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
     (await host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] })).stdout.trim();
   const refuse = (why: string) => new QuorateError("StartFailed", `guest "${name}": ${why}`);
   if (!isVolume) {
-    // A container that may write to one folder could otherwise lead another of the Cluster's list anywhere.
-    if ((await ask("realpath", "-e", "--", `${source}/`)) === source) return;
-    throw refuse(`${source} is no folder of this node, or has a symbolic link in its path; make it on every node`);
+    if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
+      throw refuse(`${source} is no folder of this node, or has a symbolic link in its path; make it on every node`);
+    // It is mounted later, and at each reboot. Whoever can replace it by a link meanwhile gets any folder of the host.
+    const parents = source
+      .split("/")
+      .slice(1)
+      .map((_, i, names) => `/${names.slice(0, i).join("/")}`);
+    const open = await changeableByOthers(host, parents);
+    if (open === undefined) return;
+    throw refuse(
+      `others than root can replace ${source}; let only root write to ${open}, or mount that folder instead`,
+    );
   }
   if (path !== "/") return;
   // A Guest that is made anew for its old disks can have another map.
