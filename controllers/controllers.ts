@@ -1,3 +1,4 @@
+import { isStandby, type ReplicationJob } from "../crds/index.ts";
 import { EventRecorder, type KubeApi } from "../kube/index.ts";
 import type { Clock } from "../lib/clock.ts";
 import type { Logger } from "../lib/log.ts";
@@ -115,7 +116,10 @@ export class Controllers {
     await this.#caches.relist();
     if (signal.aborted) return;
     const { client, clock } = parts;
-    const hideCopies = showCopies({ clock, jobs: () => this.#caches.jobs.list() });
+    const hideCopies = showCopies({
+      clock,
+      jobs: () => this.#caches.jobs.list().filter((job) => !this.#isOfStandby(job)),
+    });
     const running = await Promise.all([
       ...(only.includes("membership") ? [runController(membershipController(parts), parts)] : []),
       ...(only.includes("guests")
@@ -158,6 +162,12 @@ export class Controllers {
       hideMirrors();
       await Promise.all(running.map((each) => each.stop()));
     }
+  }
+
+  /** Such a job rests, and its copy is not late. */
+  #isOfStandby({ metadata, spec }: ReplicationJob): boolean {
+    const key = `${metadata.namespace}/${spec.guestName}`;
+    return isStandby(this.#caches.guestMirrors.get(key), this.#caches.guests.get(key));
   }
 
   /** To be called when nothing leads any more. */

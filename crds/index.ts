@@ -108,7 +108,7 @@ export {
   whyQuorumNeeds,
 } from "./maintenance.ts";
 export { type CrdManifest, crdManifests, type PrinterColumn, type Schema } from "./manifests.ts";
-export { isCleared, mustStop, startHold, storeMark, waitsForPeer } from "./mirror-holds.ts";
+export { isCleared, isStandby, mustStop, startHold, storeMark, waitsForPeer, withoutStandbys } from "./mirror-holds.ts";
 export * from "./mirrors.ts";
 export {
   AGENT_SIGNER,

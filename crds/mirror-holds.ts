@@ -10,6 +10,16 @@ export function mustStop(mirror: GuestMirror | undefined, guest: Guest): boolean
   return mirror !== undefined && phase !== undefined && phase !== "Active" && isGuestOf(mirror, guest);
 }
 
+/** The guests without those whose disks are a peer's to write. No schedule counts for these. */
+export function withoutStandbys(guests: readonly Guest[], mirrors: readonly GuestMirror[] = []): readonly Guest[] {
+  const byName = new Map(mirrors.map((mirror) => [mirror.metadata.name, mirror]));
+  return byName.size === 0 ? guests : guests.filter((guest) => !isStandby(byName.get(guest.metadata.name), guest));
+}
+
+export function isStandby(mirror: GuestMirror | undefined, guest: Guest | undefined): boolean {
+  return mirror?.status?.role === "Standby" && guest !== undefined && isGuestOf(mirror, guest);
+}
+
 /** How `status.contactRequest` begins. It changes when a restore of the store is noticed, and again when that is settled. */
 export function storeMark(cluster: Cluster | undefined): string {
   const { status = "None", lastTransitionTime = "" } = findCondition(cluster, STORE_WENT_BACK) ?? {};

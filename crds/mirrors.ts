@@ -82,7 +82,7 @@ export function statementOf(mirror: GuestMirror, guest: Guest | undefined): Stat
 export function isGuestOf({ metadata, spec, status }: GuestMirror, guest: Guest): boolean {
   if (guest.metadata.name !== metadata.name) return false;
   if (guest.metadata.annotations?.[MIRROR_ANNOTATION] === spec.id) return true;
-  return status?.guestUid !== undefined && uidsOf(guest).includes(status.guestUid);
+  return uidsOf(guest).some((uid) => uid !== undefined && (uid === spec.id || uid === status?.guestUid));
 }
 
 /** The uid that the volumes record at this site. */

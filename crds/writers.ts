@@ -330,6 +330,7 @@ export const WRITERS: readonly Writer[] = [
       "spec",
       ...status("observedGeneration", "role", "phase", "epoch", "mirrorName", "guestUid", "vmid", "nodeNames"),
       ...status("request", "handover", "contactRequest", "clearance", "settings", "definition", "nextSyncTime"),
+      ...status("copiedDefinition", "promotedDataTime", "selected"),
       ...status("volumes", "refusal", "dataTime", "conditions"),
     ],
     creates: true,

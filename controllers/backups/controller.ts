@@ -1,4 +1,4 @@
-import { type Backup, hadDisks, hasEnded, type Restore } from "../../crds/index.ts";
+import { type Backup, hadDisks, hasEnded, type Restore, withoutStandbys } from "../../crds/index.ts";
 import { apart, attempt, type Controller, inOrder, NOTHING, type Snapshot } from "../runtime/index.ts";
 import { planBackups } from "./backups.ts";
 import { planPolicy, planStore } from "./policies.ts";
@@ -39,6 +39,7 @@ export function backupsController(): Controller<never, Record<never, never>> {
       if (backupStores.length + backupPolicies.length + backups.length + restores.length === 0)
         return { work: NOTHING };
       const world = worldOf(snapshot, wallMs);
+      const scheduled = { ...world, guests: withoutStandbys(world.guests, snapshot.guestMirrors) };
       const open = restores.filter((each) => !hasEnded(each));
       const isBusy =
         open.length > 0 ||
@@ -47,7 +48,7 @@ export function backupsController(): Controller<never, Record<never, never>> {
       return {
         work: apart(
           ...backupStores.flatMap((store) => planStore(world, store)),
-          ...backupPolicies.flatMap((policy) => planPolicy(world, policy)),
+          ...backupPolicies.flatMap((policy) => planPolicy(scheduled, policy)),
           ...planBackups(world),
           ...open.map((restore) => attempt(() => inOrder(...planRestore(world, restore)))),
         ),

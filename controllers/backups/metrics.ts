@@ -1,4 +1,4 @@
-import { findCondition } from "../../crds/index.ts";
+import { findCondition, withoutStandbys } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { agesOf, createdAt, unselected } from "./coverage.ts";
@@ -25,7 +25,8 @@ function collect(samples: (caches: ClusterCaches) => Sample[]) {
 function scheduled(caches: ClusterCaches) {
   return caches.backupPolicies.list().flatMap((policy) => {
     const { namespace = "", name } = policy.metadata;
-    return agesOf(policy, caches.guests.list(namespace), caches.backups.list(namespace)).map(({ guest, ...times }) => ({
+    const guests = withoutStandbys(caches.guests.list(namespace), caches.guestMirrors.list(namespace));
+    return agesOf(policy, guests, caches.backups.list(namespace)).map(({ guest, ...times }) => ({
       labels: { namespace, policy: name, guest },
       ...times,
     }));

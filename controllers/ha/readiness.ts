@@ -1,6 +1,6 @@
 /** Whether a guest under HA is in the wanted state, by the answers and reports of its agent. */
 
-import { type Guest, type GuestState, type HAResource, hadDisks } from "../../crds/index.ts";
+import { type Guest, type GuestState, type HAResource, hadDisks, isStandby } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Finding } from "../conditions.ts";
 import { freshness } from "./data-loss.ts";
@@ -18,6 +18,8 @@ export interface GuestSight {
   readonly heard: boolean;
   /** No agent reports its node as a member, and its own agent is silent. */
   readonly lost?: boolean;
+  /** Its mirror keeps it stopped, since the peer is its primary. */
+  readonly isStandby?: boolean;
   /** Its condition Fresh, for this record. */
   readonly fresh?: (resource: HAResource, record: GuestRecord) => Finding | undefined;
 }
@@ -32,6 +34,7 @@ export function sightOf(
   settled: boolean,
 ): (name: string, node: string) => GuestSight {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
+  const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const silent = new Set(
     objects.nodes.map(({ metadata }) => metadata.name).filter((name) => named(view.nodes, name)?.agentAlive !== true),
   );
@@ -45,10 +48,12 @@ export function sightOf(
     const heard = !settled || !silent.has(node);
     const lost = !heard && named(view.nodes, node)?.member === false;
     const guest = guests.get(name);
+    const runsOn = nodesThatRun(name, objects.leases);
+    if (isStandby(mirrors.get(name), guest)) return { guest, runsOn, heard, lost, isStandby: true };
     // Before its first start there is nothing to copy.
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
     const fresh: GuestSight["fresh"] = (resource, record) => freshness(resource, record, data, mayTake(name));
-    return { guest, runsOn: nodesThatRun(name, objects.leases), heard, lost, fresh };
+    return { guest, runsOn, heard, lost, fresh };
   };
 }
 
@@ -62,7 +67,7 @@ export function takesGuests({ nodes }: CrmView, name: string): boolean {
 export function readiness(
   { metadata, spec, status }: HAResource,
   record: GuestRecord,
-  { guest, heard }: GuestSight,
+  { guest, heard, isStandby: rests }: GuestSight,
   message: string,
 ): Finding {
   const { state, node } = record;
@@ -82,6 +87,8 @@ export function readiness(
     const words = `Guest "${metadata.name}" is gone, and may still run on ${node}; apply it again, or delete this HAResource`;
     return { type: "Ready", status: "False", reason: "GuestNotFound", message: words };
   }
+  if (rests && state === "Stopped")
+    return finding("True", "Standby", "this site is the standby of its mirror, so it stays stopped until a Promotion");
   if (!asWanted) return finding("False", state, `${state} on ${node}`);
   if (state === "Ignored") return finding("True", state, `${state} on ${node}`);
   if (!heard)

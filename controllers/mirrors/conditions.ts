@@ -4,6 +4,7 @@ import {
   findCondition,
   type GuestMirror,
   isCleared,
+  MIRROR_ANNOTATION,
   type ReplicationJob,
   waitsForPeer,
 } from "../../crds/index.ts";
@@ -11,6 +12,7 @@ import { dueAfter, lateFrom } from "../replication/index.ts";
 import { isUnselected } from "./record.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
+import { isUntouched } from "./take-over.ts";
 
 type Why = readonly [reason: string, message: string];
 
@@ -57,7 +59,8 @@ function roleProblem(site: Site, record: GuestMirror): Why | undefined {
     ];
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
-  if (phase === undefined && guest === undefined) return ["RoleUnknown", "the peer has not said yet what it is"];
+  if (phase === undefined && !(MIRROR_ANNOTATION in (guest?.metadata.annotations ?? {})))
+    return ["RoleUnknown", "neither its disks nor the peer have said yet what this site is"];
   if (phase === undefined || (phase === "Active" && !isCleared(record, site.cluster, site.liveBoots))) {
     const { reason, message } = waitsForPeer(record);
     return [reason, message];
@@ -73,8 +76,8 @@ function roleProblem(site: Site, record: GuestMirror): Why | undefined {
 function changeOfRoles(site: Site, record: GuestMirror): Why | undefined {
   const { metadata, status: { phase } = {} } = record;
   const { reason, message = "" } = heldOf(record) ?? {};
-  const { spec, status } = site.resources.get(metadata.name) ?? {};
-  if ((phase === "Stopping" || phase === "Demoting") && (spec?.state === "Ignored" || status?.state === "Error"))
+  const resource = site.resources.get(metadata.name);
+  if ((phase === "Stopping" || phase === "Demoting") && resource !== undefined && isUntouched(resource))
     return [
       "NotStopped",
       `the guest must stop, and HA does not touch it while it is Ignored or in Error; set HAResource "${metadata.name}" to Disabled`,
@@ -116,6 +119,12 @@ function transferProblem(site: Site, record: GuestMirror): Why | undefined {
       role === "Primary"
         ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
         : "the peer mirrors this guest no more; promote it unplanned, or delete this GuestMirror",
+    ];
+  const old = site.alive.find((node) => !link.status?.nodes?.some(({ name }) => name === node));
+  if (old !== undefined)
+    return [
+      "AgentTooOld",
+      `the agent of ${old} knows no mirrors, and would start the guest without a word of the peer; upgrade it`,
     ];
   if (role !== "Primary") return undefined;
   if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer says: ${peer.refusal}`];

@@ -49,7 +49,8 @@ export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create
       ...{ peers: true, mirrors: true, guestMirrors: true, promotions: true },
       clusters: (cluster) => JSON.stringify([cluster?.metadata.generation, cluster?.status?.conditions]),
       guests: saidByGuest,
-      resources: (resource) => JSON.stringify([resource?.metadata.uid, resource?.metadata.generation]),
+      resources: (resource) =>
+        JSON.stringify([resource?.metadata.uid, resource?.metadata.generation, resource?.status?.state === "Error"]),
       leases: (lease, snapshot) => {
         const { annotations = {} } = lease?.metadata ?? {};
         const boot = parseBeat(annotations[BEAT_ANNOTATION])?.bootId;
@@ -167,11 +168,12 @@ async function refusedDefinitions(
 ): Promise<Map<string, string>> {
   const invalid = new Map<string, string>();
   const site = siteOf(snapshot, clusterOf(snapshot) as Cluster, now);
-  const names = snapshot.promotions
-    .filter(({ status }) => status === undefined)
-    .flatMap((promotion) => namesOf(site, promotion));
-  for (const record of site.guestMirrors.filter(({ metadata }) => names.includes(metadata.name))) {
-    const definition = definitionOrWhy(site, record);
+  const fresh = snapshot.promotions.filter(({ status }) => status === undefined);
+  const isPlanned = new Map(
+    fresh.flatMap((one) => namesOf(site, one).map((name) => [name, one.spec.type === "Planned"])),
+  );
+  for (const record of site.guestMirrors.filter(({ metadata }) => isPlanned.has(metadata.name))) {
+    const definition = definitionOrWhy(site, record, isPlanned.get(record.metadata.name));
     if ("reason" in definition || site.guests.has(record.metadata.name)) continue;
     await client
       .create(GUESTS, newGuest(record, definition), { dryRun: true, fieldManager: MANAGERS.mirrors })

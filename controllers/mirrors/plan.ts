@@ -15,14 +15,15 @@ import {
   type Promotion,
 } from "../../crds/index.ts";
 import { type KubeObject, type Lease, patch, type ResourceType, rfc3339, type Write } from "../../kube/index.ts";
+import type { QuorateError } from "../../lib/errors.ts";
 import { conditionsOf } from "../conditions.ts";
-import { apart, attempt, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
+import { apart, attempt, ifRefused, inOrder, NOTHING, type Snapshot, tell, type Work } from "../runtime/index.ts";
 import { findingsOf } from "./conditions.ts";
-import { advance, begin, isOpen, type Progress, summary } from "./promotions.ts";
-import { type Given, nextStatus } from "./record.ts";
+import { advance, begin, isOpen, type Progress, refusedByApi, summary } from "./promotions.ts";
+import { type Given, nextStatus, type Wish } from "./record.ts";
 import { guestOf, type Site } from "./site.ts";
 import { FINALIZER, peerStatus, planMirror } from "./summaries.ts";
-import { replacing, startRequest, wasStarted } from "./take-over.ts";
+import { forcedStop, replacing, startRequest, wasStarted } from "./take-over.ts";
 import { giveVmids, lacksVmid } from "./vmids.ts";
 
 export interface Found {
@@ -37,7 +38,7 @@ export function planSite(
   { promotions, config }: Pick<Snapshot, "promotions" | "config">,
   found: Found,
 ): Work {
-  const progress = new Map<string, Progress>();
+  const progress = new Map<string, { readonly wish: Wish; readonly writes: readonly Work[] }>();
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)
@@ -48,15 +49,23 @@ export function planSite(
         promotion.status === undefined
           ? begin(site, promotion, found.invalid, taken).map((entry) => ({ entry }))
           : advance(site, promotion);
-      for (const each of steps.filter(({ entry }) => entry.phase !== "Failed" && entry.phase !== "Completed")) {
-        taken.add(each.entry.name);
-        progress.set(each.entry.name, each);
+      const entries = steps.map(({ entry }) => entry);
+      for (const { entry, wish = {}, writes = [] } of steps) {
+        if (entry.phase === "Failed" || entry.phase === "Completed") continue;
+        taken.add(entry.name);
+        // Nothing that comes after a refused write is done.
+        const giveUp = (error: QuorateError) =>
+          inOrder(
+            showPromotion(
+              site,
+              promotion,
+              entries.map((each) => (each === entry ? refusedByApi(entry, error) : each)),
+            ),
+            { verb: "fail", error },
+          );
+        progress.set(entry.name, { wish, writes: writes.map((write) => ifRefused(write, giveUp)) });
       }
-      return showPromotion(
-        site,
-        promotion,
-        steps.map(({ entry }) => entry),
-      );
+      return showPromotion(site, promotion, entries);
     });
   const holding = Map.groupBy(
     site.guestMirrors.flatMap(({ status }) => status?.nodeNames ?? []),
@@ -88,11 +97,13 @@ export function planSite(
 }
 
 /** @param first what its Promotion writes before the record changes */
-function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Write[]): Work {
+function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Work[]): Work {
   const { metadata, status: { peer, sent, transfer, nodes, ...was } = {} } = record;
   if (metadata.deletionTimestamp !== undefined) return letGo(site, record);
   const guest = guestOf(site, record);
-  if (guest !== undefined && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
+  // A guest that is about to be mirrored for the first time is not held while its node looks at its disks.
+  const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
+  if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
     return mark(guest, record.spec.id);
   if (metadata.finalizers?.includes(FINALIZER) !== true)
     return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
@@ -121,7 +132,8 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
       : []),
   ];
   const write = show(GUEST_MIRRORS, record, was, { ...next, conditions }, true);
-  if (before.length === 0) return inOrder(...write, news(record, whole));
+  const stop = was.phase === "Demoting" && guest !== undefined ? forcedStop(site, guest) : [];
+  if (before.length === 0) return inOrder(...write, news(record, whole), ...stop);
   // A cache that lags must not prepare a guest that runs already. So a write that changes nothing checks the revision first.
   const { uid, resourceVersion } = metadata;
   const check = patch(GUEST_MIRRORS, metadata, { metadata: { uid, resourceVersion } }, MANAGERS.mirrors, "status");

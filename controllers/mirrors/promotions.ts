@@ -76,7 +76,8 @@ export function begin(
       return failed(entry, "NotAccepted", `its definition is not valid at this site: ${problem}`);
     return refusal(site, promotion, record, entry) ?? entry;
   });
-  return entries.sort((a, b) => orderOf(site, a.name) - orderOf(site, b.name) || a.name.localeCompare(b.name));
+  const orders = new Map(entries.map(({ name }) => [name, orderOf(site, name)]));
+  return entries.sort((a, b) => (orders.get(a.name) ?? 0) - (orders.get(b.name) ?? 0) || a.name.localeCompare(b.name));
 }
 
 function refusal(
@@ -96,8 +97,9 @@ function refusal(
       `its peer is "${peerName}", and confirmPeerIsOff names "${spec.confirmPeerIsOff}"`,
     );
   if (record.status?.phase === "Active") return undefined;
-  const found = definitionOrWhy(site, record);
-  if ("reason" in found) return failed(entry, found.reason, found.message);
+  const found = definitionOrWhy(site, record, spec.type === "Planned");
+  if ("reason" in found && found.reason !== "DataMissing") return failed(entry, found.reason, found.message);
+  if ("reason" in found) return failed(entry, "NoCopy", found.message);
   if (record.status?.role !== "Primary" && record.status?.dataTime === undefined)
     return failed(entry, "NoCopy", "this site has no complete copy of it; wait for the first run");
   return undefined;
@@ -147,43 +149,54 @@ function wait(asked: Case): Progress {
   if (isCertain && phase === "Active")
     return { entry: now(entry, "Completed", "AlreadyPrimary", "this site is its primary") };
   if (promotion.spec.type === "Unplanned") return seize(asked);
-  const found = phase === "Active" ? undefined : definitionOrWhy(site, record);
+  const found = phase === "Active" ? undefined : definitionOrWhy(site, record, true);
   if (found !== undefined && "reason" in found) return { entry: failed(entry, found.reason, found.message) };
   const says = isConnected(site, peerOf(site, record))
     ? ({
         Stopping: "the peer stops the guest",
         Sending: "the peer sends the rest",
-        Active: "the peer sends what it has, and then stops the guest",
+        Active: "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why",
       }[peer?.phase as string] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
   return { entry: now(entry, "Waiting", "WaitsForPeer", says), wish: { request: promotion.metadata.uid ?? "" } };
 }
 
-function seize({ site, promotion, record, entry }: Case): Progress {
+function seize(asked: Case): Progress {
+  const { site, promotion, record, entry } = asked;
   const { metadata, spec, status } = promotion;
   const { role, epoch = 0, peer } = record.status ?? {};
-  const wish = { unplanned: metadata.uid ?? "" };
+  const waitedMs = site.wallMs - Date.parse(status?.startTime ?? "");
+  if (waitedMs > PATIENCE_MS)
+    return {
+      entry: failed(
+        entry,
+        "Aborted",
+        `the confirmation is ten minutes old; create a new Promotion. It waited for this: ${entry.message}`,
+      ),
+    };
   if (role === "Standby" && epoch > (entry.fromEpoch ?? 0))
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
+  const isPeerUp = entry.reason === PEER_ANSWERS;
+  const wish = { unplanned: metadata.uid ?? "", isPeerUp };
   const hasAnswered = isFresh(site, record, wish);
   if (hasAnswered && role === "Standby" && peer?.role === "Primary" && peer.running === true)
     return {
       entry: failed(entry, "PeerIsUp", "the peer answers, and runs the guest; promote as planned, which loses nothing"),
     };
-  const waitedMs = site.wallMs - Date.parse(status?.startTime ?? "");
-  if (!hasAnswered && waitedMs < ANSWER_MS && isConnected(site, peerOf(site, record)))
-    return { entry: now(entry, "Waiting", "AsksPeer", "the peer is asked whether it is still up"), wish };
-  if (role === "Primary")
+  // It is on record before the epoch is raised, which makes the answer an old one.
+  if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
-      entry: now(entry, "Waiting", "WaitsForPeer", "the peer answers, and has yet to stop the guest"),
-      wish: { ...wish, isSeized: true },
+      entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
+      wish,
     };
+  if (!hasAnswered && !isPeerUp && waitedMs < ANSWER_MS && isConnected(site, peerOf(site, record)))
+    return { entry: now(entry, "Waiting", "AsksPeer", "the peer is asked whether it is still up"), wish };
+  if (role === "Primary") return { entry, wish: { ...wish, isSeized: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
-  if (dataTime === undefined || !site.alive.includes(name)) {
-    if (waitedMs > PATIENCE_MS)
-      return { entry: failed(entry, "NoCopy", "no node with a copy of it came online; create a new Promotion") };
-    return { entry: now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"), wish };
-  }
+  const definition = definitionOrWhy(site, record);
+  if ("reason" in definition) return { entry: failed(entry, definition.reason, definition.message) };
+  if (dataTime === undefined || !site.alive.includes(name))
+    return { entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"), wish };
   // The age that the person saw.
   const age = Math.ceil((Date.parse(metadata.creationTimestamp ?? "") - Date.parse(dataTime)) / 1000);
   const accepted = spec.acceptDataAgeSeconds ?? 0;
@@ -197,23 +210,45 @@ function seize({ site, promotion, record, entry }: Case): Progress {
       ),
     };
   }
-  return { entry, wish: { ...wish, isSeized: true } };
+  return { entry, wish: { ...wish, isSeized: true, volumes: definition.volumes } };
 }
+
+/** Reason of a guest of an unplanned Promotion. It stays while that waits. */
+const PEER_ANSWERS = "PeerAnswers";
 
 /** As for a forced Migration. */
 const ANY_AGE_SECONDS = 315_360_000;
 
-function prepare({ site, promotion, record, entry, isInTurn }: Case): Progress {
+function prepare({ site, promotion, record, entry: was, isInTurn }: Case): Progress {
   const { phase, epoch } = record.status ?? {};
   if (phase === "Active")
-    return { entry: { ...now(entry, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
-  if (phase !== "Promoting") return { entry: failed(entry, "PeerIsUp", "the peer has taken the guest meanwhile") };
-  const definition = definitionOrWhy(site, record);
+    return { entry: { ...now(was, "Starting", "Starting", "it is started"), startTime: rfc3339(site.wallMs) } };
+  if (phase !== "Promoting") return { entry: failed(was, "PeerIsUp", "the peer has taken the guest meanwhile") };
+  const { type, acceptDataAgeSeconds: acceptedAge } = promotion.spec;
+  const definition = definitionOrWhy(site, record, type === "Planned");
   if ("reason" in definition)
-    return { entry: failed(entry, definition.reason, `${definition.message}. Then promote again`) };
+    return { entry: failed(was, definition.reason, `${definition.message}. Then promote again`) };
   const held = heldOf(record);
+  const entry = { ...was, ...(held?.dataTime && { dataTime: held.dataTime }) };
+  if (held !== undefined && site.isLost(held.name)) {
+    const createdMs = Date.parse(promotion.metadata.creationTimestamp ?? "");
+    const waits = `${held.name} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion`;
+    return {
+      entry: now(entry, "Preparing", "NodeLost", waits),
+      wish: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
+    };
+  }
   if (held?.role !== "Primary" || held.epoch !== epoch)
     return { entry: now(entry, "Preparing", held?.reason ?? "Preparing", held?.message ?? "its disks are made ready") };
+  const lacking = definition.volumes.map(({ name }) => name).filter((name) => !held.volumeNames?.includes(name));
+  if (lacking.length > 0)
+    return {
+      entry: failed(
+        entry,
+        "NoCopy",
+        `${held.name} has no copy of volumes ${listed(lacking)}; promote it at the peer, or unplanned`,
+      ),
+    };
   const guest = guestOf(site, record);
   if (guest === undefined) return { entry, writes: [create(GUESTS, newGuest(record, definition), MANAGERS.mirrors)] };
   if (!isInTurn) return { entry: now(entry, "Preparing", "WaitsForTurn", "guests of a lower startOrder start first") };
@@ -287,9 +322,10 @@ export function summary(
 export function definitionOrWhy(
   site: Site,
   record: GuestMirror,
+  isPlanned = false,
 ): MirroredDefinition | Pick<Finding, "reason" | "message"> {
   try {
-    return definitionHere(site, record);
+    return definitionHere(site, record, isPlanned);
   } catch (error) {
     const { reason, message } = classify(error);
     return { reason, message };
@@ -299,7 +335,7 @@ export function definitionOrWhy(
 /** Those without an order come last. */
 function orderOf(site: Site, name: string): number {
   const record = site.guestMirrors.find(({ metadata }) => metadata.name === name);
-  const found = record && definitionOrWhy(site, record);
+  const found = record && definitionOrWhy(site, record, true);
   const order = found !== undefined && "spec" in found ? found.spec.startOrder : undefined;
   return typeof order === "number" ? order : Number.MAX_SAFE_INTEGER;
 }
@@ -312,6 +348,14 @@ function now(
   dataTime?: string,
 ): PromotedGuest {
   return { ...entry, phase, reason, message: message.slice(0, 1024), ...(dataTime && { dataTime }) };
+}
+
+export function refusedByApi(entry: PromotedGuest, { message }: Error): PromotedGuest {
+  return failed(
+    entry,
+    "NotAccepted",
+    `this site is its primary, and its definition is not valid here; correct that and promote again, or promote it at the peer: ${message}`,
+  );
 }
 
 function failed(entry: PromotedGuest, reason: string, message: string): PromotedGuest {

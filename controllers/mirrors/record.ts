@@ -4,6 +4,7 @@ import {
   type GuestMirror,
   type GuestMirrorStatus,
   MIRROR_ANNOTATION,
+  type MirroredVolume,
   type MirrorSettings,
   storeMark,
   WITHOUT_PEER_ANNOTATION,
@@ -14,6 +15,7 @@ import { describe, sha256, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, isAtRest, isRestored, mirrorOf, type Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { type Facts, isTie, roleOf, type Standing, step } from "./step.ts";
+import { copiedDefinition } from "./take-over.ts";
 
 /** What the open Promotion of a guest asks of its record. */
 export interface Wish {
@@ -21,7 +23,14 @@ export interface Wish {
   readonly request?: string;
   /** Uid of an unplanned one that waits for an answer of the peer, or has gone on without. */
   readonly unplanned?: string;
+  /** It is confirmed and checked. */
   readonly isSeized?: true;
+  /** The peer has answered it, so it is not off. */
+  readonly isPeerUp?: boolean;
+  /** It accepts data from this time on, in milliseconds since the epoch. */
+  readonly oldestData?: number;
+  /** Those of the definition that it will use. */
+  readonly volumes?: readonly MirroredVolume[];
   readonly isPrepared?: true;
 }
 
@@ -57,11 +66,10 @@ export function isFresh(site: Site, { status }: GuestMirror, wish: Wish): boolea
 /** Without its conditions, and without what agents write. */
 export function nextStatus(site: Site, record: GuestMirror, given: Given): GuestMirrorStatus {
   const { status: was = {} } = record;
-  const first = firstGuest(site, record);
-  const guest = guestOf(site, record) ?? first;
+  const guest = guestOf(site, record);
   const standing = step(
     { phase: was.phase, epoch: was.epoch ?? 0, handover: was.handover },
-    factsOf(site, record, guest, first !== undefined, given),
+    factsOf(site, record, guest, given),
   );
   const { phase, epoch, handover } = standing;
   const status = {
@@ -74,43 +82,52 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     ...scheduleOf(site, record, guest, standing),
     ...placeOf(site, record, guest, standing, given),
     definition: definitionOf(site, record, guest, standing),
+    copiedDefinition: roleOf(phase) === "Standby" || phase === "Promoting" ? copiedDefinition(site, record) : undefined,
+    promotedDataTime: promotedDataTime(site, record, standing),
   };
   return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== undefined));
 }
 
-/** The guest for which the controllers have just made this record. */
-function firstGuest(site: Site, record: GuestMirror): Guest | undefined {
-  const guest = site.guests.get(record.metadata.name);
-  if (guest === undefined || record.status?.phase !== undefined || guest.metadata.uid !== record.spec.id)
-    return undefined;
-  return MIRROR_ANNOTATION in (guest.metadata.annotations ?? {}) ? undefined : mirrorOf(site, record, guest) && guest;
+/** After a restore, nobody knows whether the guest has run since. */
+function promotedDataTime(site: Site, record: GuestMirror, { phase, epoch, isFromCopy }: Standing): string | undefined {
+  const { status: was = {} } = record;
+  if (isFromCopy) return heldOf(record)?.dataTime;
+  const isSame =
+    phase === "Promoting" && epoch === was.epoch && was.contactRequest?.startsWith(storeMark(site.cluster));
+  return isSame ? was.promotedDataTime : undefined;
 }
 
-function factsOf(
-  site: Site,
-  record: GuestMirror,
-  guest: Guest | undefined,
-  isFirst: boolean,
-  { wish, leases }: Given,
-): Facts {
+/** No statement of a peer may use up the epochs. */
+const HIGHEST_HEARD_EPOCH = 1_000_000;
+
+function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wish, leases }: Given): Facts {
   const { metadata, status = {} } = record;
-  const { peer, sent, epoch = 0 } = status;
+  const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
+  const peer = (status.peer?.epoch ?? 0) > HIGHEST_HEARD_EPOCH ? undefined : status.peer;
+  const held = heldOf(record);
+  // The first run puts an epoch on the disks.
+  const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && peer?.role === undefined;
+  const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Only the annotation makes the start gate read the record.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
   const isOfAnother = guest === undefined && site.guests.has(metadata.name);
   const hasRun = sent?.epoch === epoch && sent.runNow === runBefore(peer?.request ?? "");
   const asked = contactRequest(site, epoch, wish);
   return {
-    ...{ peer, sent, isFirst, volumes: status.nodes ?? [], held: heldOf(record) },
+    ...{ peer, sent, isFirst, volumes: status.nodes ?? [], held },
     isFresh: isFresh(site, record, wish),
     isAtRest: leases !== undefined && isGated && !isRestored(site) && (isOfAnother || isAtRest(metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
-    hasFailed: status.transfer?.state === "Failed",
+    // Only the node that has the guest and its newest data sends.
+    hasFailed: status.transfer?.state === "Failed" || site.isLost(node) || nodeName !== lastNodeName,
+    hasNotRun:
+      status.promotedDataTime !== undefined && status.contactRequest?.startsWith(storeMark(site.cluster)) === true,
     handover: hasRun ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
     isWithoutPeer:
       guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
     isSeized: wish.isSeized === true,
+    isPeerUp: wish.isPeerUp === true,
     isPrepared: wish.isPrepared === true,
   };
 }
@@ -131,9 +148,9 @@ function clearanceOf(site: Site, { status }: GuestMirror, standing: Standing): G
   return { witnesses: site.boots.filter((boot) => before.includes(boot) || clearance.witnesses.includes(boot)) };
 }
 
-/** The site where the guest was first mirrored has the Mirror. The other one follows it, unless it has one of its own. */
+/** A site that never had a Mirror for the guest follows that of its peer. */
 export function isUnselected(site: Site, record: GuestMirror, guest: Guest | undefined): boolean {
-  return guest?.metadata.uid === record.spec.id && mirrorOf(site, record, guest) === undefined;
+  return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
 
 function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase, epoch }: Standing) {
@@ -155,27 +172,32 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, {
   return {
     mirrorName,
     settings,
+    selected: mirror !== undefined || was.selected,
     nextSyncTime: due && "dueMs" in due && due.dueMs < Infinity ? rfc3339(due.dueMs) : undefined,
   };
 }
 
 function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase }: Standing, given: Given) {
-  const { vmid: had, nodeNames, volumes, nodes = [], sent, dataTime } = record.status ?? {};
+  const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
+  const { wish, load } = given;
   const vmid = guest?.status?.vmid ?? had ?? given.vmid;
-  const isUrgent = given.wish.unplanned !== undefined;
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
-    const chosen = "volumes" in verdict ? holders(site, record, verdict.volumes, isUrgent, given.load) : nodeNames;
+    const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
       vmid,
-      nodeNames: chosen,
+      nodeNames: needed && holders(site, record, needed, wish.unplanned !== undefined, load),
       dataTime: times.at(-1),
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }
-  if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "") && volumes !== undefined)
-    return { vmid, volumes, dataTime, nodeNames: holders(site, record, volumes, true, given.load) };
+  const volumes = (phase === "Promoting" ? wish.volumes : undefined) ?? record.status?.volumes;
+  if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
+    const oldest = wish.oldestData ?? Date.parse(takenTime ?? "");
+    const other = nodes.find(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest);
+    if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
+  }
   if (guest?.status?.nodeName === undefined || phase === "Promoting" || phase === "Releasing")
     return { vmid, nodeNames, volumes, dataTime };
   const { nodeName, lastNodeName = nodeName } = guest.status;

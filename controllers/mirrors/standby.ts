@@ -17,6 +17,9 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
   let { volumes = [] } = status;
   try {
     if (status.peer?.definition !== undefined) volumes = acceptedVolumes(status.peer.definition, peer);
+    // What can be promoted stays until its successor is complete.
+    const copied = status.copiedDefinition === undefined ? [] : acceptedVolumes(status.copiedDefinition, peer);
+    volumes = [...volumes, ...copied.filter(({ name }) => !volumes.some((volume) => volume.name === name))];
   } catch (error) {
     return { refusal: classify(error).message };
   }

@@ -9,6 +9,8 @@ export interface Standing {
   readonly handover: string | undefined;
   /** This site is known to be the only primary. */
   readonly isConfirmed?: true;
+  /** It has just become the primary, with the copy that it holds. */
+  readonly isFromCopy?: true;
 }
 
 export interface Facts {
@@ -25,6 +27,8 @@ export interface Facts {
   readonly held: MirrorVolumes | undefined;
   readonly sent: MirrorRun | undefined;
   readonly hasFailed: boolean;
+  /** The guest has not run here since this site took over its copy. */
+  readonly hasNotRun: boolean;
   /** The peer asks for the guest, and has got a run since. So the link works, and little is left to send. */
   readonly handover: string | undefined;
   /** A Mirror here has a guest that was never mirrored. */
@@ -33,6 +37,8 @@ export interface Facts {
   readonly isWithoutPeer: boolean;
   /** An unplanned Promotion, confirmed and checked. */
   readonly isSeized: boolean;
+  /** The peer has answered that Promotion. */
+  readonly isPeerUp: boolean;
   /** A Promotion has put the Guest in place, and its turn has come. */
   readonly isPrepared: boolean;
 }
@@ -92,12 +98,18 @@ function seize(now: Standing, facts: Facts): Change {
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
   // A higher epoch would hide a promotion at the peer.
   if (roleOf(phase) === "Primary") return undefined;
-  return { phase: "Promoting", epoch: Math.max(epoch + 1, peer?.epoch ?? 0), handover: undefined, ...confirmed };
+  return {
+    phase: "Promoting",
+    epoch: Math.max(epoch + 1, peer?.epoch ?? 0),
+    handover: undefined,
+    isFromCopy: true,
+    ...confirmed,
+  };
 }
 
 /** A peer that answers is not off, whatever a person has confirmed. It is waited for until it has given way. */
-function isOnWord({ isSeized, isFresh, peer }: Facts): boolean {
-  return isSeized && !(isFresh && peer?.role !== undefined);
+function isOnWord({ isSeized, isPeerUp }: Facts): boolean {
+  return isSeized && !isPeerUp;
 }
 
 function isConfirmed(now: Standing, facts: Facts): boolean {
@@ -115,7 +127,7 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: Standing, facts: Fac
   Promoting: (now, facts) => {
     if (facts.isPrepared) return { phase: "Active" };
     // No Promotion wanted the guest here, and the peer wants it back. It has not run, so nothing is sent.
-    return isAsked(now, facts) && facts.isAtRest
+    return isAsked(now, facts) && facts.isAtRest && facts.hasNotRun
       ? { phase: "Releasing", epoch: now.epoch + 1, handover: undefined }
       : undefined;
   },
@@ -153,5 +165,5 @@ function take({ epoch }: Standing, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
   const hasAll = held.snapshotName === (peer.snapshotName ?? held.snapshotName);
-  return hasAll ? { phase: "Promoting", epoch: peer.epoch, handover: undefined } : undefined;
+  return hasAll ? { phase: "Promoting", epoch: peer.epoch, handover: undefined, isFromCopy: true } : undefined;
 }

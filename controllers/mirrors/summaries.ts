@@ -75,10 +75,7 @@ function hasData(guest: Guest): boolean {
 
 function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined): Why | undefined {
   if (record === undefined) return ["NoDisks", "it is mirrored once it has disks, after its first start"];
-  if (
-    record.spec.peerName !== mirror.spec.peerName ||
-    (record.spec.id !== guest.metadata.uid && !isGuestOf(record, guest))
-  )
+  if (record.spec.peerName !== mirror.spec.peerName || !isGuestOf(record, guest))
     return [
       "NameTaken",
       `the GuestMirror of this name is of another guest or peer ("${record.spec.peerName}"); delete it at both sites`,
@@ -87,9 +84,10 @@ function problemOf(mirror: Mirror, guest: Guest, record: GuestMirror | undefined
   return status === "True" ? undefined : [reason, message];
 }
 
-function newRecord({ spec: { peerName } }: Mirror, { metadata }: Guest): Write {
+function newRecord({ spec: { peerName } }: Mirror, { metadata, status }: Guest): Write {
   const { namespace = "", name, uid = "", annotations } = metadata;
-  const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? uid };
+  // One that was applied again may be known to the peer by the uid on its disks.
+  const spec = { peerName, id: annotations?.[MIRROR_ANNOTATION] ?? status?.adoptedFrom?.[0] ?? uid };
   return create(GUEST_MIRRORS, { metadata: { namespace, name, finalizers: [FINALIZER] }, spec }, MANAGERS.mirrors);
 }
 

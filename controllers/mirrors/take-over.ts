@@ -4,6 +4,7 @@ import {
   type Guest,
   type GuestMirror,
   HA_RESOURCES,
+  type HAResource,
   INSTANCE_ID_ANNOTATION,
   isOnDemand,
   MANAGERS,
@@ -16,29 +17,71 @@ import {
 } from "../../crds/index.ts";
 import { create, patch, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { accepted, merged } from "./definition.ts";
+import { listed } from "../counted.ts";
+import { accepted, merged, volumesToSend } from "./definition.ts";
 import { guestOf, heldOf, peerOf, type Site } from "./site.ts";
 
-/** How the guest is to be at this site. @throws QuorateError NameTaken, NotAccepted */
-export function definitionHere(site: Site, record: GuestMirror): MirroredDefinition {
-  const { metadata, spec, status: { peer: said, definition: own, refusal } = {} } = record;
-  const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
+/**
+ * How the guest is to be at this site.
+ * @param isPlanned the peer will send all that its last definition names. Otherwise the definition must fit the copy that is here
+ * @throws QuorateError NameTaken, NotAccepted, DataMissing
+ */
+export function definitionHere(site: Site, record: GuestMirror, isPlanned: boolean): MirroredDefinition {
+  const { metadata, status: { peer: said, copiedDefinition: copied, refusal } = {} } = record;
+  const guest = guestOf(site, record);
   if (guest === undefined && site.guests.has(metadata.name))
     throw new QuorateError(
       "NameTaken",
       `another Guest here has the name "${metadata.name}"; it is left as it is, and must be deleted first`,
     );
-  if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
-  // The peer never started it.
-  if (said?.definition === undefined && guest !== undefined)
-    return { spec: guest.spec, volumes: [], isStarted: wasStarted(own) };
-  if (said?.definition === undefined || peer === undefined)
+  try {
+    if (refusal !== undefined) throw new QuorateError("NotAccepted", refusal);
+    const latest = definitionFrom(site, record, said?.definition);
+    return isPlanned ? latest : requireCopied(record, latest);
+  } catch (error) {
+    if (isPlanned || (copied === undefined && guest === undefined)) throw error;
+    return requireCopied(record, definitionFrom(site, record, copied));
+  }
+}
+
+/** @param text from the peer. Without one, the peer never started the guest, and it is as it was here */
+function definitionFrom(site: Site, record: GuestMirror, text: string | undefined): MirroredDefinition {
+  const [guest, peer] = [guestOf(site, record), peerOf(site, record)];
+  if (text === undefined && guest !== undefined)
+    return { spec: guest.spec, volumes: volumesToSend(guest), isStarted: wasStarted(record.status?.definition) };
+  if (text === undefined || peer === undefined)
     throw new QuorateError(
       "NotAccepted",
-      `ClusterPeer "${spec.peerName}" is gone, or has sent no definition yet; see kubectl get clusterpeers`,
+      `ClusterPeer "${record.spec.peerName}" is gone, or has sent no definition yet; see kubectl get clusterpeers`,
     );
-  const definition = accepted(said.definition, peer, guest?.spec);
+  const definition = accepted(text, peer, guest?.spec);
   return guest === undefined ? definition : { ...definition, spec: merged(guest.spec, definition.spec) };
+}
+
+/** A start would make the missing volumes empty. @throws QuorateError DataMissing */
+function requireCopied(record: GuestMirror, definition: MirroredDefinition): MirroredDefinition {
+  const names = definition.volumes.map(({ name }) => name);
+  const lacking = (record.status?.nodes ?? []).map(({ volumeNames = [] }) =>
+    names.filter((name) => !volumeNames.includes(name)),
+  );
+  const [fewest = names] = lacking.sort((a, b) => a.length - b.length);
+  if (names.length > 0 && fewest.length === 0) return definition;
+  throw new QuorateError(
+    "DataMissing",
+    `this site has no complete copy of volumes [${listed(fewest)}]; wait for the next run`,
+  );
+}
+
+/** `status.copiedDefinition`. */
+export function copiedDefinition(site: Site, record: GuestMirror): string | undefined {
+  const { peer, copiedDefinition: before } = record.status ?? {};
+  if (peer?.definition === undefined || peer.definition === before) return before;
+  try {
+    requireCopied(record, definitionFrom(site, record, peer.definition));
+    return peer.definition;
+  } catch {
+    return before;
+  }
 }
 
 /** @param own `status.definition` */
@@ -84,6 +127,18 @@ export function preparation(
       ? startRequest(site, { ...guest, spec: definition.spec }, id)
       : []),
   ];
+}
+
+/** HA stops no guest that is Ignored or in Error, but a demoted one must stop. */
+export function forcedStop(site: Site, { metadata }: Guest): Write[] {
+  const resource = site.resources.get(metadata.name);
+  if (resource === undefined || !isUntouched(resource) || resource.spec.state === "Disabled") return [];
+  const change = { metadata: { uid: resource.metadata.uid }, spec: { state: "Disabled" } };
+  return [patch(HA_RESOURCES, metadata, change, MANAGERS.mirrors)];
+}
+
+export function isUntouched({ spec, status }: HAResource): boolean {
+  return spec.state === "Ignored" || status?.state === "Error";
 }
 
 /** A guest that runs on demand has forgotten that it ran. The CRM takes the request when the guest is no longer held. */

@@ -11,6 +11,7 @@ import {
   hadDisks,
   MANAGERS,
   theCluster,
+  withoutStandbys,
 } from "../../crds/index.ts";
 import {
   applyStatus,
@@ -83,7 +84,7 @@ export function planSnapshots(snapshot: Snapshot, wallMs: number, { staying }: P
   if (staying === undefined && undecided.some((at) => at <= wallMs)) return { needs: ["staying"] };
   const planned = policies
     .filter((one) => isUp && stays(one))
-    .map((one) => planPolicy(one, [...guests.values()], objects, wallMs));
+    .map((one) => planPolicy(one, withoutStandbys([...guests.values()], snapshot.guestMirrors), objects, wallMs));
   const times = [...undecided, ...planned.map(({ nextMs }) => nextMs)].filter((at) => at > wallMs);
   const brought = objects.map((object) => {
     const guest = guests.get(object.spec.guestName);

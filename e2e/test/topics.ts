@@ -49,7 +49,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   model: {
     about: "the fencing model, with many faults",
-    also: ["e2e/test/fencing.model.test.ts", "e2e/test/lifecycle.model.test.ts", "e2e/test/live-move.model.test.ts"],
+    also: [
+      "e2e/test/fencing.model.test.ts",
+      "e2e/test/lifecycle.model.test.ts",
+      "e2e/test/live-move.model.test.ts",
+      "e2e/test/mirror.model.test.ts",
+    ],
   },
   simulator: {
     about: "large clusters, whole hours and random faults in virtual time",

@@ -4,12 +4,15 @@ import {
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
+  HA_RESOURCES,
+  MIRROR_ANNOTATION,
   MIRRORS,
   PROMOTIONS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
+import { includes } from "../disks/records.ts";
 import type { Site } from "./site.ts";
 import { GUEST, TwoSites } from "./two-sites.ts";
 
@@ -204,6 +207,97 @@ describe("two sites", () => {
   });
 
   for (const [kind, service] of Object.entries(SERVICES))
+    it(`take a guest ${kind} back to another host, when its old one is lost for good`, async () => {
+      using sites = await TwoSites.mirrored({ hosts: 3, service });
+      await promoted(sites, sites.b);
+      await sites.run(15);
+      sites.a.powerOff(sites.a.nodes.slice(0, 1));
+      await sites.until("the new receiver", () => sites.a.record(GUEST)?.status?.nodeNames?.[0] !== "a1");
+      await promoted(sites, sites.a);
+      assert.deepEqual(sites.starts.at(-1), { node: "a2", hasAll: true });
+      assert.deepEqual(sites.violations, []);
+    });
+
+  it("send the rest back, when the new primary was restored to before it ran the guest", async () => {
+    using sites = await TwoSites.mirrored({ service: { run_strategy: "Manual" } });
+    const { a, b } = sites;
+    await promoted(sites, b);
+    await promoted(sites, a);
+    const restore = b.api.backup();
+    await promoted(sites, b);
+    await sites.run(3);
+    sites.guests.setRunning(GUEST, "b1", false);
+    restore();
+    await sites.run(30);
+    const back = sites.promote(a);
+    await sites.run(30);
+    assert.deepEqual([back()?.status?.phase, b.record(GUEST)?.status?.phase], ["Running", "Promoting"]);
+    sites.promote(b);
+    await sites.until("the way back", () => a.record(GUEST)?.status?.phase === "Active");
+    assert.ok(includes(sites.disks.pool("a1").startable(sites.writer.volumes)?.content, sites.writer.newest));
+  });
+
+  it("recover it at its site when its host is lost during the handover", async () => {
+    using sites = await TwoSites.mirrored({ hosts: 3, service: { jobs: { a2: { interval: 5 } } } });
+    await sites.run(10);
+    sites.onPhase = (_, phase) => {
+      if (phase !== "Sending") return;
+      sites.onPhase = () => undefined;
+      sites.time.after(0, () => sites.a.powerOff(sites.a.nodes.slice(0, 1)));
+    };
+    await promoted(sites, sites.b);
+    assert.deepEqual(
+      sites.starts.map(({ node }) => node),
+      ["a1", "a2", "b1"],
+    );
+    assert.deepEqual(sites.violations, []);
+  });
+
+  it("stop a demoted guest that HA ignores", async () => {
+    using sites = await TwoSites.mirrored();
+    sites.link.isUp = false;
+    await sites.a.admin.mergePatch(HA_RESOURCES, KEY, { spec: { state: "Ignored" } }, BY_HAND);
+    await promoted(sites, sites.b, "Unplanned");
+    sites.link.isUp = true;
+    await sites.until("the stop", () => sites.runsAt === "b");
+  });
+
+  it("stop a guest whose objects are from before its Mirror, and that the peer runs", async () => {
+    using sites = await TwoSites.mirrored();
+    const { a, link } = sites;
+    link.isUp = false;
+    await a.admin.delete(MIRRORS, { ...KEY, name: "all" });
+    await a.admin.delete(GUEST_MIRRORS, KEY);
+    await sites.until("the end of the record", () => a.record(GUEST) === undefined);
+    await promoted(sites, sites.b, "Unplanned");
+    link.isUp = true;
+    await sites.until("the stop", () => sites.runsAt === "b");
+  });
+
+  it("stop sending when the Mirror is deleted, and free the guest only at its primary", async () => {
+    using sites = await TwoSites.mirrored();
+    const { a, b } = sites;
+    await promoted(sites, b);
+    await a.admin.delete(MIRRORS, { ...KEY, name: "all" });
+    await sites.run(15);
+    const { sent } = b.record(GUEST)?.status ?? {};
+    await sites.run(30);
+    assert.deepEqual([reasonAt(a), b.record(GUEST)?.status?.sent], ["NotSelected", sent]);
+    assert.equal(findCondition(a.api.peek(HA_RESOURCES, KEY), "Ready")?.reason, "Standby");
+    for (const site of [b, a]) {
+      await site.admin.delete(GUEST_MIRRORS, KEY);
+      await sites.run(20);
+    }
+    const isHeld = (site: Site) => MIRROR_ANNOTATION in (site.api.peek(GUESTS, KEY)?.metadata.annotations ?? {});
+    assert.deepEqual(
+      [a.record(GUEST), b.record(GUEST), isHeld(a), isHeld(b), sites.runsAt],
+      [undefined, undefined, true, false, "b"],
+    );
+    assert.ok(sites.disks.pool("a1").startable(sites.writer.volumes));
+    assert.deepEqual(sites.violations, []);
+  });
+
+  for (const [kind, service] of Object.entries(SERVICES))
     it(`start a guest ${kind} again when its Promotion is deleted in time`, async () => {
       using sites = await TwoSites.mirrored({ service });
       sites.disks.transfers.slow.set("b1", 3_000);
@@ -281,6 +375,8 @@ describe("a planned promotion never runs the guest twice, and loses nothing", ()
         using sites = await TwoSites.mirrored();
         const site = sites.siteOf(name);
         const restore = site.api.backup();
+        // A restore is noticed by the Leases.
+        await sites.run(3);
         let repair: (() => void) | undefined;
         sites.onPhase = (_, phase) => {
           if (phase !== step) return;
@@ -293,6 +389,14 @@ describe("a planned promotion never runs the guest twice, and loses nothing", ()
         repair?.();
         // A restore has taken the Promotion away, so a person makes another.
         if (fault.includes("restored") && site === sites.b) await sites.run(20).then(() => sites.promote(sites.b));
+        if (fault.includes("restored") && site === sites.a) {
+          await sites.run(20);
+          // Its disks say that it has given the guest up, but not that the peer has got all.
+          if (reasonAt(sites.b) === "NoPrimary")
+            await sites.b.admin
+              .delete(PROMOTIONS, { ...KEY, name: "promotion-1" })
+              .then(() => sites.promote(sites.b, "Unplanned"));
+        }
         await sites.until("the start at b", () => sites.runsAt === "b" && reasonAt(sites.b) === "Mirrored");
         assert.ok(
           sites.starts.every(({ hasAll }) => hasAll),

@@ -1,0 +1,295 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ClusterPeer, Guest, GuestMirror, GuestSpec, Promotion } from "../../crds/index.ts";
+import { accepted, describe as definitionOf, merged } from "./definition.ts";
+import { advance, begin } from "./promotions.ts";
+import { nextStatus } from "./record.ts";
+import type { Site } from "./site.ts";
+import { accept } from "./standby.ts";
+import { giveVmids } from "./vmids.ts";
+
+const NOW = "2026-01-01T12:00:00Z";
+const ROOT = { name: "root", storageName: "tank", size: "1Gi", replicate: true };
+const MACHINE = { driver: "QEMU", agent: "Disabled", networks: [{ name: "lan", bridge: "vmbr0" }] } as const;
+
+function guest(spec: object = {}, metadata: object = {}): Guest {
+  const status = { vmid: 100, state: "Running", volumes: [{ name: "root" }, { name: "data" }] };
+  return {
+    metadata: { name: "web", namespace: "east", uid: "u", ...metadata },
+    spec: { volumes: [ROOT], machine: MACHINE, ...spec },
+    status,
+  } as unknown as Guest;
+}
+
+function peer(more: object = {}): ClusterPeer {
+  const maps = { storages: [{ from: "tank", to: "vault" }], bridges: [{ from: "vmbr0", to: "br9" }] };
+  return { metadata: { name: "east" }, spec: { accept: { guestNames: ["*"], ...maps, ...more } } } as ClusterPeer;
+}
+
+function record(name: string, spec: object = {}, status: object = {}): GuestMirror {
+  const said = { role: "Primary", phase: "Active", epoch: 1, definition: definitionOf(guest(spec), undefined) };
+  return {
+    metadata: { name, uid: `of-${name}` },
+    spec: { peerName: "east", id: `id-${name}` },
+    status: { role: "Standby", phase: "Following", epoch: 1, dataTime: NOW, mirrorName: "all", peer: said, ...status },
+  } as GuestMirror;
+}
+
+function site(more: Partial<Site>): Site {
+  const cluster = {
+    metadata: { name: "west" },
+    spec: { storages: [{ name: "vault" }], guestIds: { lower: 100, upper: 200 } },
+  };
+  const empty = {
+    guests: new Map(),
+    resources: new Map(),
+    mirrors: [],
+    nodes: [],
+    inventories: [],
+    groups: [],
+    boots: [],
+    alive: [],
+  };
+  return {
+    ...empty,
+    cluster,
+    peers: [peer()],
+    wallMs: Date.parse(NOW),
+    isLost: () => false,
+    ...more,
+  } as unknown as Site;
+}
+
+const promotion = (spec: object = {}, status?: object) =>
+  ({
+    metadata: { name: "p", uid: "p", creationTimestamp: NOW },
+    spec: { mirrorName: "all", type: "Planned", ...spec },
+    status,
+  }) as Promotion;
+
+describe("a definition from the peer", () => {
+  const here = (spec: object, of = peer(), local?: GuestSpec) =>
+    accepted(JSON.stringify({ volumes: [], spec: guest(spec).spec }), of, local);
+
+  it("gets this site's storages and bridges, and keeps its hardware address and instance id", () => {
+    const { spec, volumes, instanceId, isStarted } = accepted(
+      definitionOf(guest({ machine: { ...MACHINE, cloudInit: {} } }), undefined),
+      peer(),
+      undefined,
+    );
+    assert.deepEqual(spec.machine?.networks, [{ name: "lan", bridge: "br9", macAddress: "52:54:00:3c:b5:53" }]);
+    assert.deepEqual(
+      [spec.volumes?.[0]?.storageName, volumes[0]?.storageName, instanceId, isStarted],
+      ["vault", "vault", "east.web.100", true],
+    );
+  });
+
+  it("names no Secret, image, source, node or vmid of this site", () => {
+    const cloudInit = { user: "me", password: { secretName: "s", key: "k" }, userData: { secretName: "s", key: "k" } };
+    const machine = { ...MACHINE, image: "x", cdDrives: [{ name: "cd", image: "x" }], cloudInit, unknown: "x" };
+    const { spec } = here({
+      machine,
+      volumes: [{ ...ROOT, image: "x" }],
+      vmid: 1,
+      initialNodeName: "x",
+      source: { copyOf: "x" },
+      template: { name: "x" },
+    });
+    assert.doesNotMatch(JSON.stringify(spec), /"x"|secretName|vmid/);
+    assert.deepEqual(spec.machine?.cloudInit, { user: "me" });
+  });
+
+  const container = (fields: object) => ({ machine: undefined, container: fields });
+  for (const [privilege, spec] of [
+    ["HostFiles", { machine: { ...MACHINE, kernel: "k" } }],
+    ["HostFiles", container({ hostFolders: [{ hostPath: "/srv" }] })],
+    ["RawConfig", { machine: { ...MACHINE, xml: "<domain/>" } }],
+    ["RawConfig", container({ privileged: true })],
+    ["RawConfig", container({ idMap: [{ hostId: 1 }] })],
+    ["RawConfig", container({ config: "c" })],
+    ["Services", { machine: undefined, service: { unit: "a.service" } }],
+    ["VLANs", container({ networks: [{ name: "eth0", bridge: "vmbr0", vlan: 7 }] })],
+  ] as const)
+    it(`needs ${privilege} for ${JSON.stringify(spec).slice(-40)}, unless the guest has that here`, () => {
+      assert.throws(() => here(spec), new RegExp(`add ${privilege} to accept.privileges of ClusterPeer "east"`));
+      here(spec, peer(), here(spec, peer({ privileges: [privilege] })).spec);
+    });
+
+  it("is refused with a storage or bridge that is not mapped, or if it is none", () => {
+    assert.throws(() => here({}, peer({ bridges: [] })), /bridge "vmbr0" is not in accept.bridges/);
+    assert.throws(() => here({}, peer({ storages: [] })), /storage "tank" is not in accept.storages/);
+    const withVolume = (volume: object) => JSON.stringify({ spec: {}, volumes: [{ ...ROOT, ...volume }] });
+    const hardware = JSON.stringify({
+      spec: {},
+      volumes: [],
+      hardware: { machineType: "q35,kernel=/x", cpuModel: "max" },
+    });
+    for (const text of ["", "null", "{}", withVolume({ name: "../x" }), withVolume({ size: "-1" }), hardware])
+      assert.throws(() => accepted(text, peer(), undefined), /cannot be read/, text);
+  });
+
+  it("changes a Guest of this site, and leaves it what does not travel", () => {
+    const cloudInit = { user: "old", password: { secretName: "s", key: "k" } };
+    const local = guest({
+      vmid: 7,
+      startOrder: 1,
+      machine: { ...MACHINE, image: "debian", tpm: "Enabled", cloudInit },
+    }).spec;
+    const { vmid, startOrder, machine } = merged(
+      local,
+      here({ machine: { ...MACHINE, cloudInit: { user: "new" } } }).spec,
+    );
+    assert.deepEqual(
+      [vmid, startOrder, machine?.image, machine?.tpm, machine?.cloudInit],
+      [7, undefined, "debian", undefined, { ...cloudInit, user: "new" }],
+    );
+  });
+});
+
+it("a primary does not give way to an epoch that no promotion could follow", () => {
+  const phaseAt = (epoch: number) => {
+    const one = record(
+      "web",
+      {},
+      { role: "Primary", phase: "Active", guestUid: "u", peer: { role: "Primary", epoch } },
+    );
+    const there = site({ guestMirrors: [one], guests: new Map([["web", guest()]]) });
+    return nextStatus(there, one, { wish: {}, leases: undefined, vmid: undefined, load: new Map() }).phase;
+  };
+  assert.deepEqual([phaseAt(2), phaseAt(1_000_000_000)], ["Demoting", "Active"]);
+});
+
+describe("a standby", () => {
+  it("refuses a guest that is not named, and the youngest that exceeds the room", () => {
+    const [a, b] = [record("a", {}, { volumes: [ROOT] }), record("b")];
+    const verdicts = (more: object) =>
+      [a, b].map((one) => JSON.stringify(accept(site({ peers: [peer(more)], guestMirrors: [a, b] }), one)));
+    assert.match(verdicts({ guestNames: ["a"] }).join("\n"), /"vault".*\n.*not in accept.guestNames/);
+    assert.match(verdicts({ room: "1536Mi" }).join("\n"), /"vault".*\n.*raise accept.room/);
+  });
+
+  it("numbers a copy from its own vmids, and goes on with the copy of a record that was made anew", () => {
+    const records = [record("a"), record("b")];
+    const inventories = [{ status: { disks: [{ vmid: 101, uid: "id-b" }] } }] as unknown as Site["inventories"];
+    const { vmids } = giveVmids(
+      site({ guestMirrors: records, guests: new Map([["local", guest()]]), inventories }),
+      records,
+      undefined,
+    );
+    assert.deepEqual(
+      [...vmids],
+      [
+        ["a", 102],
+        ["b", 101],
+      ],
+    );
+  });
+
+  it("neither takes nor stops another Guest of the name", () => {
+    const offered = record("web", {}, { role: undefined, phase: undefined, epoch: 0 });
+    const there = site({ guestMirrors: [offered], guests: new Map([["web", guest()]]) });
+    const { phase, guestUid } = nextStatus(there, offered, { wish: {}, leases: undefined, vmid: 101, load: new Map() });
+    assert.deepEqual([phase, guestUid], ["Following", undefined]);
+    assert.equal(begin(there, promotion(), new Map(), new Set())[0]?.reason, "NameTaken");
+  });
+});
+
+describe("a Promotion", () => {
+  const unplanned = { type: "Unplanned", confirmPeerIsOff: "east", acceptDataAgeSeconds: 60 };
+  const nodes = [{ name: "n1", role: "Standby", epoch: 1, dataTime: NOW, volumeNames: ["root"] }];
+  const copy = (spec: object, status: object = {}) => record("web", spec, { nodeNames: ["n1"], nodes, ...status });
+  const waiting = (one: GuestMirror, seconds = 0) => {
+    const there = site({ guestMirrors: [one], alive: ["n1"], wallMs: Date.parse(NOW) + seconds * 1000 });
+    return advance(
+      there,
+      promotion(unplanned, { startTime: NOW, guests: [{ name: "web", phase: "Waiting", fromEpoch: 1 }] }),
+    )[0];
+  };
+
+  it("takes no half of a first copy, and falls back on the last definition that has all its volumes", () => {
+    const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
+    assert.match(waiting(copy(two))?.entry.message ?? "", /no complete copy of volumes \["data"\]/);
+    const given = { wish: {}, leases: undefined, vmid: 101, load: new Map() };
+    const { copiedDefinition } = nextStatus(site({ guestMirrors: [] }), copy({}), given);
+    for (const later of [
+      copy(two, { copiedDefinition }),
+      copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
+    ])
+      assert.deepEqual(
+        waiting(later)?.wish?.volumes?.map(({ name }) => name),
+        ["root"],
+      );
+  });
+
+  it("does not act on a confirmation that is ten minutes old", () => {
+    assert.equal(waiting(copy({}), 599)?.wish?.isSeized, true);
+    assert.equal(waiting(copy({}), 601)?.entry.reason, "Aborted");
+  });
+
+  it("goes on with another node's copy only if that is as new, or its age is accepted", () => {
+    const older = { name: "n2", dataTime: "2026-01-01T11:59:00Z" };
+    const one = copy(
+      {},
+      { role: "Primary", phase: "Promoting", epoch: 2, promotedDataTime: NOW, nodes: [...nodes, older] },
+    );
+    const there = site({ guestMirrors: [one], alive: ["n2"], isLost: (node) => node === "n1" });
+    const first = (wish: object) =>
+      nextStatus(there, one, { wish, leases: undefined, vmid: 101, load: new Map() }).nodeNames;
+    assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2"]]);
+  });
+
+  it("refuses before it begins: no record, no copy, an invalid definition, a guest of another, the wrong peer", () => {
+    const guestMirrors = [record("b", {}, { dataTime: undefined }), record("c"), record("d"), record("e")];
+    const reasons = (spec: object) =>
+      begin(site({ guestMirrors }), promotion(spec), new Map([["c", "no"]]), new Set(["d"])).map(
+        ({ reason }) => reason,
+      );
+    assert.deepEqual(reasons({ guestNames: [..."abcde"] }), [
+      "NotMirrored",
+      "NoCopy",
+      "NotAccepted",
+      "Locked",
+      undefined,
+    ]);
+    assert.deepEqual(reasons({ guestNames: ["e"], type: "Unplanned", confirmPeerIsOff: "north" }), ["NotConfirmed"]);
+  });
+
+  it("starts its guests by their order, with their delays", () => {
+    const ready = {
+      role: "Primary",
+      phase: "Promoting",
+      epoch: 2,
+      nodeNames: ["n1"],
+      nodes: [{ name: "n1", role: "Primary", epoch: 2, volumeNames: ["root"] }],
+    };
+    const guestMirrors = [record("app", {}, ready), record("db", { startOrder: 1 }, ready)];
+    const made = (name: string) =>
+      [name, guest({ startDelaySeconds: 30 }, { name, annotations: { "quorate.dev/mirror": `id-${name}` } })] as const;
+    const there = site({ guestMirrors, guests: new Map([made("app"), made("db")]) });
+    assert.deepEqual(
+      begin(there, promotion(), new Map(), new Set()).map(({ name }) => name),
+      ["db", "app"],
+    );
+    const started = (phase: string, seconds = 0) => {
+      const guests = [
+        { name: "db", phase, startTime: NOW },
+        { name: "app", phase: "Preparing" },
+      ];
+      const steps = advance(
+        { ...there, wallMs: there.wallMs + seconds * 1000 },
+        promotion({}, { startTime: NOW, guests }),
+      );
+      return steps.flatMap(({ entry, wish }) => (wish?.isPrepared ? entry.name : []));
+    };
+    assert.deepEqual(
+      [
+        started("Preparing"),
+        started("Starting"),
+        started("Completed", 29),
+        started("Completed", 30),
+        started("Failed"),
+      ],
+      [["db"], [], [], ["app"], ["app"]],
+    );
+  });
+});
