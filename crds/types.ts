@@ -7223,6 +7223,19 @@ export interface GuestMirrorStatus {
    */
   definition?: string;
   /**
+   * At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned
+   * Promotion falls back on it.
+   */
+  copiedDefinition?: string;
+  /**
+   * While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.
+   */
+  promotedDataTime?: string;
+  /**
+   * Whether a Mirror at this site has or had the guest. Then the sending stops without one.
+   */
+  selected?: boolean;
+  /**
    * At a primary with a schedule: when the next run is due.
    */
   nextSyncTime?: string;

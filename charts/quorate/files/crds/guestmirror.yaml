@@ -314,6 +314,17 @@ spec:
                   type: string
                   maxLength: 262144
                   description: 'At a primary: the Guest and its HA settings in JSON, as the peer is told them.'
+                copiedDefinition:
+                  type: string
+                  maxLength: 262144
+                  description: 'At a standby: the last definition of the peer that was acceptable, and whose volumes are all here. An unplanned Promotion falls back on it.'
+                promotedDataTime:
+                  type: string
+                  format: date-time
+                  description: 'While it is Promoting: the time of the copy that it took over. A node with an older one does not stand in.'
+                selected:
+                  type: boolean
+                  description: Whether a Mirror at this site has or had the guest. Then the sending stops without one.
                 nextSyncTime:
                   type: string
                   format: date-time
