@@ -46,6 +46,19 @@ describe("all guests of a host", () => {
     assert.ok([...here.values()].every(({ state }) => state === "Running"));
   });
 
+  it("that were made anew with another driver are seen and stopped where they run, and not started beside it", async () => {
+    using host = new FakeHost();
+    const [earlier, own] = [new PlayedDriver(), Object.assign(new PlayedDriver(), { name: "New" })];
+    earlier.started.add("web");
+    const guests = new Guests({ host, storage: () => undefined, drivers: [own, earlier] });
+    const definition = { ...guestDefinition(web, "lab"), driver: "New" };
+    assert.deepEqual(await guests.states([definition]), [{ state: "Running" }]);
+    await assert.rejects(guests.start(definition, { disks: [] }), /still runs with its earlier driver/);
+    await assert.rejects(guests.quiesce(definition, "Pause"), { reason: "Locked" });
+    await guests.stop(definition, { timeoutSeconds: 0 });
+    assert.deepEqual([await guests.states([definition]), await guests.remaining()], [[{ state: "Stopped" }], []]);
+  });
+
   it("of which one driver has found a process are asked of no other", async () => {
     using host = new FakeHost();
     const [first, second] = [new PlayedDriver(), new PlayedDriver()];

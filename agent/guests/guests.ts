@@ -43,6 +43,19 @@ export class Guests {
 
   /** The states of the guests, in their order. Never throws: a state that can't be determined is `Unknown`. */
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    const orEarlier = async (told: GuestStatus, guest: GuestProcess | undefined): Promise<GuestStatus> => {
+      if (told.state !== "Stopped" || guest === undefined) return told;
+      try {
+        return (await this.#states(await this.#ofOtherDrivers(guest)))[0] ?? told;
+      } catch (error) {
+        return { state: "Unknown", message: classify(error).message };
+      }
+    };
+    return Promise.all((await this.#states(guests)).map((told, i) => orEarlier(told, guests[i])));
+  }
+
+  /** Each by the driver that it names. */
+  async #states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
     const states = new Map<GuestProcess, GuestStatus>();
     const of = new Map<GuestDriver, GuestProcess[]>();
     for (const guest of guests) {
@@ -65,17 +78,24 @@ export class Guests {
 
   /** See `GuestDriver.start`. */
   async start(guest: GuestDefinition, options: StartOptions): Promise<void> {
+    const earlier = await this.#earlier(guest);
+    if (earlier !== undefined) throw stillRuns(earlier);
     await this.#driver(guest).start(guest, options);
   }
 
   /** See `GuestDriver.stop`. */
   async stop(guest: GuestProcess, options: StopOptions): Promise<void> {
     await this.#driver(guest).stop(guest, options);
+    for (const earlier of await this.#ofOtherDrivers(guest)) await this.#driver(earlier).stop(earlier, options);
   }
 
   /** See `Quiescer.hold`. @throws QuorateError CannotPause for a running guest whose driver cannot hold it */
   async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
     const { quiesce } = this.#driver(guest);
+    // If the host does not answer, the guest's own driver finds that too.
+    const earlier = await this.#earlier(guest).catch(() => undefined);
+    if (earlier !== undefined && level === "Pause") throw stillRuns(earlier);
+    if (earlier !== undefined) return async () => ({ consistency: "Crash" }) as const;
     if (quiesce !== undefined) return quiesce.hold(guest, level);
     const [told] = await this.states([guest]);
     if (told?.state === "Stopped") return async () => ({ consistency: "Stopped" }) as const;
@@ -148,7 +168,7 @@ export class Guests {
       for (const name of suspects.nameless) here.set(name, { state: "Running" });
     }
     const asked = [...ask.values()];
-    const told = await this.states(asked);
+    const told = await this.#states(asked);
     asked.forEach(({ name }, i) => {
       here.set(name, told[i] ?? { state: "Unknown" });
     });
@@ -236,6 +256,18 @@ export class Guests {
     for (const driver of this.#drivers) driver.close?.();
   }
 
+  /** A Guest that is deleted runs on. One that is made under its name may have another driver, and the same disks. */
+  async #ofOtherDrivers({ namespace, name, driver }: GuestProcess): Promise<GuestProcess[]> {
+    const running = await this.#running(this.#drivers.filter((other) => other.name !== driver));
+    return running.filter((other) => other.namespace === namespace && other.name === name);
+  }
+
+  /** The process that another driver runs in place of the guest's own. */
+  async #earlier(guest: GuestProcess): Promise<GuestProcess | undefined> {
+    const [other] = await this.#ofOtherDrivers(guest);
+    return other && (await this.#states([guest]))[0]?.state === "Stopped" ? other : undefined;
+  }
+
   async #running(drivers: readonly GuestDriver[]): Promise<GuestProcess[]> {
     const running: GuestProcess[] = [];
     for (const driver of drivers) running.push(...(await driver.running()));
@@ -247,6 +279,10 @@ export class Guests {
     if (driver === undefined) throw invalid(`guest "${guest.name}": this host has no driver ${guest.driver}`);
     return driver;
   }
+}
+
+function stillRuns({ name, driver }: GuestProcess): QuorateError {
+  return new QuorateError("Locked", `guest "${name}" still runs with its earlier driver, ${driver}; stop it first`);
 }
 
 function labelOf({ namespace, name, unit }: GuestProcess): string {
