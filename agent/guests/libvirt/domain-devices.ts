@@ -33,6 +33,7 @@ export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
 export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: Backends): void {
   const devices = domain.ensure("devices");
   const { spec } = guest;
+  if (spec.isClone) requireOwnDisks(devices, guest);
   // libvirt refuses a boot order of devices beside one of kinds.
   const ordersBoot = spec.xml === undefined;
   const addDisk = (device: string, bus: string, bootOrder?: number) => {
@@ -60,6 +61,18 @@ export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: B
 export function macAddresses(domain: Tag): string[] {
   const cards = domain.ensure("devices").all("interface");
   return cards.map((card) => String(card.one("mac")?.attributes.address).toLowerCase());
+}
+
+/** A clone would write to the disks of its original. */
+function requireOwnDisks(devices: Tag, guest: DomainGuest): void {
+  const isVolume = (disk: Tag) => diskVolumes(guest).some(({ volume }) => volume === targetOf(disk));
+  const isWritten = (disk: Tag) =>
+    disk.one("source") && disk.attributes.device !== "cdrom" && disk.all("readonly", "shareable").length === 0;
+  const disk = devices.all("disk").find((each) => isWritten(each) && !isVolume(each));
+  if (disk !== undefined)
+    throw invalid(
+      `guest "${guest.name}" is a clone, and would write to the disk ${targetOf(disk)} of ${guest.spec.xml}, which is no volume; name a file without that disk in machine.xml`,
+    );
 }
 
 function targetOf(disk: Tag): unknown {

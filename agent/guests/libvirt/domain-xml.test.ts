@@ -55,6 +55,13 @@ test("addresses and the UUID are the same at each start, and a clone has its own
     assert.ok(!identity(guestWith({}, { source })).some((each) => own.slice(0, 2).includes(each)));
 });
 
+test("a clone writes to no disk that its original has too", () => {
+  const clone = guestWith({}, { source: { snapshotName: "s" } });
+  const disk = (dev: string, more = "") => `<disk type='network'><source/><target dev='${dev}'/>${more}</disk>`;
+  assert.throws(() => filled(disk("vdb"), clone), /is a clone, and would write to the disk vdb/);
+  assert.deepEqual(filled(disk("vda") + disk("vdb", "<readonly/>"), clone).used, []);
+});
+
 test("state that would stay on one host is refused, and so is what is no domain", () => {
   assert.throws(() => filled("<tpm><backend type='emulator'/></tpm>"), /set machine.tpm/);
   assert.throws(() => filled("", guestWith(), "<os firmware='efi'/>"), /set machine.firmware/);

@@ -197,6 +197,8 @@ describe("a domain", { skip }, () => {
       await n1.guests.stop(definition(), { timeoutSeconds: 0 });
       assert.equal(await n1.sh(`cat /proc/${pid}/cmdline || true`), "");
       assert.equal((await stateOn(n1)).state, "Stopped");
+      const anew = { ...guest, spec: { ...guest.spec, machine: { driver: "QEMU" } } };
+      assert.equal((await n1.guests.here([anew], "lab", "n1")).size, 0, "its pid file speaks for no other driver");
     } finally {
       await n1.startLibvirtd();
     }

@@ -111,18 +111,20 @@ export class LibvirtDriver implements GuestDriver<DomainSpec> {
   /** A domain is checked even if its Guest has another kind. One of this node that has failed is asked for the reason. */
   async suspects(guests: readonly Guest[], namespace: string, node: string): Promise<Suspects> {
     const ofCluster = (keys: GuestKey[]) => keys.filter((key) => key.namespace === namespace).map(({ name }) => name);
-    const traced = new Set(ofCluster(await tracedGuests(this.#parts.host)));
-    const failed = new Set(await this.#faults.failed(namespace));
+    const [started, running] = [
+      ofCluster(await tracedGuests(this.#parts.host, "Records")),
+      ofCluster(await this.running()),
+    ];
+    const failed = await this.#faults.failed(namespace);
+    // What a domain has left must not hide a guest that another driver runs under its name.
     const asked = guests.filter(
       ({ metadata: { name }, spec, status }) =>
-        traced.has(name) || (spec.machine?.driver === "Libvirt" && status?.nodeName === node && failed.has(name)),
+        running.includes(name) ||
+        (spec.machine?.driver === "Libvirt" &&
+          (started.includes(name) || (status?.nodeName === node && failed.includes(name)))),
     );
     const ask = asked.map(({ metadata: { name } }) => domainProcess({ namespace, name }));
-    const others = [...traced].filter((name) => !ask.some((each) => each.name === name));
-    return {
-      ask,
-      nameless: others.length === 0 ? [] : ofCluster(await this.running()).filter((name) => others.includes(name)),
-    };
+    return { ask, nameless: running.filter((name) => !ask.some((each) => each.name === name)) };
   }
 
   states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {

@@ -33,8 +33,8 @@ export async function removeRecord(host: Host, key: GuestKey): Promise<void> {
 }
 
 /** The guests with a record, or whose name a domain has. They may have ended. */
-export async function tracedGuests({ folders }: Host): Promise<GuestKey[]> {
-  const files = (await Promise.all([folders.list(RECORDS), folders.list(PID_FILES)])).flat();
+export async function tracedGuests({ folders }: Host, only?: "Records"): Promise<GuestKey[]> {
+  const files = (await Promise.all([folders.list(RECORDS), only ? [] : folders.list(PID_FILES)])).flat();
   const keys = files.flatMap((file) => {
     const [, namespace, name] = /^quorate-([a-z0-9-]+)\.([a-z0-9-]+)\.(?:json|pid)$/.exec(file) ?? [];
     return namespace === undefined || name === undefined ? [] : { namespace, name };
