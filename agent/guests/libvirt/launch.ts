@@ -15,6 +15,7 @@ import {
   TPM_SOCKET,
   type Tpms,
 } from "../qemu/index.ts";
+import { changeableByOthers } from "../root-only.ts";
 import { macAddresses } from "./domain-devices.ts";
 import { fillDomain, PLAIN_DOMAIN } from "./domain-xml.ts";
 import { Domain } from "./libvirtd.ts";
@@ -25,7 +26,6 @@ import { parseDomain } from "./xml.ts";
 
 const TIMEOUT_MS = 15_000;
 const MOST_BYTES = 1024 * 1024;
-const WRITABLE_BY_OTHERS = 0o022;
 
 export interface LaunchParts {
   readonly host: Host;
@@ -110,9 +110,7 @@ async function readXml(host: Host, { name, spec }: DomainGuest): Promise<string>
   const text = await host.readFile(file, { maxBytes: MOST_BYTES });
   if (text === undefined)
     throw new QuorateError("ImageMissing", `guest "${name}": no ${file} on this node; put it there`);
-  const { stdout } = await host.run("stat", ["-L", "-c", "%u %a", "--", file], { timeoutMs: TIMEOUT_MS });
-  const [owner, mode = ""] = stdout.split(" ");
-  if (owner !== "0" || (Number.parseInt(mode, 8) & WRITABLE_BY_OTHERS) !== 0)
+  if ((await changeableByOthers(host, [file])) !== undefined)
     throw invalid(`guest "${name}": others than root can change ${file}; chown it to root, and chmod it to 644`);
   return String(text);
 }
