@@ -88,7 +88,7 @@ export async function upload(parts: BackupParts, backup: Backup, signal: AbortSi
       if (guest.spec.container === undefined) return save(restic, order);
       const sizes = new Map(backedUpVolumes(guest).map((volume) => [volume.name, bytesOf(volume.size)]));
       const fileSystems = source.disks.map((each) => ({ ...each, sizeBytes: sizes.get(each.name) ?? 0 }));
-      return saveFiles(restic, { ...order, fileSystems });
+      return saveFiles(restic, { ...order, fileSystems, isPrivileged: guest.spec.container.privileged === true });
     });
     return {
       ...phaseOf(parts, backup, "Completed", { reason: "Completed", message }),

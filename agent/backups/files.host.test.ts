@@ -6,7 +6,7 @@ import { after, before, describe, it } from "node:test";
 import { resticBinary } from "../../tools/index.ts";
 import type { Host } from "../host/index.ts";
 import { openScratch, removeScratch, type StorageDriver, snapshotName } from "../storage/index.ts";
-import { FILE_SYSTEM, listing, makeArchive } from "../storage/testing/file-systems.ts";
+import { FILE_SYSTEM, IN_KERNEL, listing, makeArchive } from "../storage/testing/file-systems.ts";
 import { type StorageHost, startBtrfsNode } from "../storage/testing/index.ts";
 import { openStorage } from "../storage/testing/open-storage.ts";
 import { anyStorage, underTest } from "../storage/testing/under-test.ts";
@@ -37,7 +37,7 @@ describe("the backup of a file system", anyStorage, () => {
       saveFiles(restic, {
         label: { namespace: "lab", guest: "web", uid: "u100", name: `web-${saved.length}`, timeMs },
         fileSystems: [{ name: "root", path: view, sizeBytes: volume.sizeBytes }],
-        ...{ manifests: {}, folder: "/run/work/stage" },
+        ...{ manifests: {}, folder: "/run/work/stage", isPrivileged: saved.length > 0 },
       }),
     );
     await storage.snapshots?.close(VOLUME, "test");
@@ -47,7 +47,7 @@ describe("the backup of a file system", anyStorage, () => {
 
   async function download(host: Host, config: Parameters<typeof openScratch>[1], id: string | undefined) {
     const scratch = await openScratch(host, config, 100);
-    const target = { name: "root", path: loadedFolder(scratch, "root"), scratch };
+    const target = { name: "root", path: loadedFolder(scratch, "root"), scratch, isPrivileged: id === undefined };
     await store(host)(async (restic) =>
       load(restic, await openBackup(restic, { id, guest: "web", namespace: "lab" }), [target]),
     );
@@ -72,6 +72,8 @@ describe("the backup of a file system", anyStorage, () => {
   it("reads only the files that have changed, also if their size and time have not", async () => {
     assert.ok((await backUp()).addedBytes > MIB);
     await sh(here.host, `cd ${path}; touch -r etc/a..b was; echo other >etc/a..b; touch -r was etc/a..b; rm bin/sudo`);
+    // The second backup is that of a privileged container.
+    if (IN_KERNEL) await sh(here.host, `setfattr -n trusted.overlay.opaque -v y ${path}/srv`);
     const { id, addedBytes } = await backUp();
     assert.ok(addedBytes < 20_000, `${addedBytes} bytes`);
     const [snapshot] = JSON.parse(await store(here.host)((restic) => restic.run(["snapshots", "--json", id])));

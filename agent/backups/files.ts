@@ -8,11 +8,17 @@ import { type Saved, type SaveOrder, snapshot, writeFiles } from "./save.ts";
 export interface FilesOrder extends Omit<SaveOrder, "disks" | "memory"> {
   /** `path` is the top folder of a snapshot. */
   readonly fileSystems: readonly { readonly name: string; readonly path: string; readonly sizeBytes: number }[];
+  readonly isPrivileged: boolean;
 }
 
 const TIMEOUT_MS = 3_600_000;
 /** What it takes to give files their owners, modes and capabilities, and to make devices. */
 const TO_RESTORE = ["chown", "dac_override", "fowner", "fsetid", "setfcap", "mknod"];
+
+/** A privileged container has `trusted.*` attributes, such as those of overlayfs. Without this capability, the kernel hides them. */
+function forTrusted(isPrivileged: boolean): string[] {
+  return isPrivileged ? ["sys_admin"] : [];
+}
 
 /** Restic reads only the files whose inode, size or times differ from those in the guest's last backup. */
 export async function saveFiles(restic: Restic, order: FilesOrder): Promise<Saved> {
@@ -37,7 +43,7 @@ export async function saveFiles(restic: Restic, order: FilesOrder): Promise<Save
         args: ["--group-by=host", FILES_FOLDER],
         tags: tagsOf(label, { files }, diskBytes, true),
         isWhole: (counted) => hasAllFiles(files, counted),
-        call: { mounts, capabilities: ["dac_read_search"] },
+        call: { mounts, capabilities: ["dac_read_search", ...forTrusted(order.isPrivileged)] },
       },
       (done) => onProgress?.(Math.min(done, usedBytes), usedBytes),
     );
@@ -69,13 +75,18 @@ export function loadedFolder(scratch: string, name: string): string {
 export async function loadFiles(
   restic: Restic,
   id: string,
-  { name, files, scratch }: FileSystemIndex & { readonly scratch: string },
+  {
+    name,
+    files,
+    scratch,
+    isPrivileged,
+  }: FileSystemIndex & { readonly scratch: string; readonly isPrivileged: boolean },
   onDone: (bytes: number) => void,
 ): Promise<void> {
   // From the folder above, so that the top gets its owner and ACLs too.
   const what = [`${id}:/${FILES_FOLDER}`, `--include=/${name}`, `--target=${scratch}/${FILES_FOLDER}`];
   await restic.run(["restore", "--json", "--no-lock", "--sparse", ...what], {
-    capabilities: TO_RESTORE,
+    capabilities: [...TO_RESTORE, ...forTrusted(isPrivileged)],
     onMessage: ({ bytes_restored = 0 }) => onDone(bytes_restored),
   });
   const [{ host }, folder] = [restic, loadedFolder(scratch, name)];

@@ -15,6 +15,8 @@ export interface Target {
   readonly path: string;
   /** A folder with room for the volume's data. */
   readonly scratch: string;
+  /** It is the file system of a privileged container. */
+  readonly isPrivileged?: boolean;
 }
 
 /** The complete backup with this id, or the guest's newest in that namespace. @throws QuorateError BackupNotFound */
@@ -59,7 +61,7 @@ export async function load(
       );
   }
   let done = 0;
-  for (const { name, path, scratch, fileSystem, pieces, bytes } of volumes) {
+  for (const { name, path, scratch, fileSystem, isPrivileged = false, pieces, bytes } of volumes) {
     const onDone = (restored = 0) => onProgress(done + Math.min(restored, bytes), total);
     if (fileSystem === undefined) {
       const what = [`${id}:/volumes/${name}`, `--target=${scratch}/volumes/${name}`];
@@ -67,7 +69,7 @@ export async function load(
         onMessage: (said) => onDone(said.bytes_restored),
       });
       await pourPieces(restic.host, { folder: scratch, disk: path, pieces }, restic.signal);
-    } else await loadFiles(restic, id, { ...fileSystem, scratch }, onDone);
+    } else await loadFiles(restic, id, { ...fileSystem, scratch, isPrivileged }, onDone);
     done += bytes;
   }
 }

@@ -180,7 +180,17 @@ async function withDisks(
         if (storage === undefined || scratch === undefined)
           throw new QuorateError("StorageMissing", `storage "${ref.storage}" is not on ${parts.node}`);
         const image = fileSystems === undefined ? `${scratch}/${name}.raw` : loadedFolder(scratch, name);
-        return { name, ref, storage, scratch, image, path: image, sizeBytes: Math.max(sizeBytes, ref.sizeBytes) };
+        const isPrivileged = guest.spec.container?.privileged === true;
+        return {
+          name,
+          ref,
+          storage,
+          scratch,
+          image,
+          path: image,
+          isPrivileged,
+          sizeBytes: Math.max(sizeBytes, ref.sizeBytes),
+        };
       });
       if (found.length === 0)
         throw new QuorateError(
