@@ -38,6 +38,8 @@ export interface VolumeRecord
   readonly endedLive?: string | undefined;
   /** The id of the version from which `incoming` was made. */
   readonly incomingFrom?: string;
+  /** The unpacked archive that the file system began as. */
+  readonly image?: string;
   /** The `order` of the next version. */
   readonly next: number;
   readonly versions: readonly StoredVersion[];

@@ -3,12 +3,13 @@ import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { DISK_FILE, ensureDiskFile, growDiskFile, isWritable, requireSize } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
-import { type FileSystem, fillFileSystem } from "../file-system.ts";
+import type { FileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
+import { makeFileSystem, removeUnusedImages } from "./btrfs-images.ts";
 import { BtrfsIncoming } from "./btrfs-incoming.ts";
 import { BtrfsKept } from "./btrfs-kept.ts";
 import { BtrfsReplication } from "./btrfs-replication.ts";
@@ -55,18 +56,14 @@ export class BtrfsStorage implements StorageDriver {
         "VolumeIsReplica",
         `${volume.path} is a copy of job ${record.replicaOf}; it is not a new volume`,
       );
-    const { fileSystem, sizeBytes, image } = options;
+    const { fileSystem, sizeBytes } = options;
     if (record === undefined) await volume.make(options.guest, fileSystem !== undefined);
     else requireKind(volume, record, fileSystem !== undefined);
     if (fileSystem !== undefined) {
       requireSize(volume.path, sizeBytes);
       await volume.change((same) => same);
       if (!(await host.folders.isThere(volume.live)))
-        await volume.replaceLive(async (path) => {
-          await this.#btrfs.create(path);
-          await this.#btrfs.raiseQuota(path, sizeBytes);
-          await fillFileSystem(host, path, fileSystem, image);
-        });
+        await makeFileSystem(this.#btrfs, this.#path, volume, { ...options, fileSystem });
       return { path: volume.live };
     }
     if (!(await host.folders.isThere(volume.live))) await this.#btrfs.create(volume.live);
@@ -129,6 +126,7 @@ export class BtrfsStorage implements StorageDriver {
     for (const purpose of ["receive", "keep", "fill", "remove"] as const)
       await this.#btrfs.destroy(volume.staging(purpose));
     if (await this.#btrfs.host.folders.isThere(volume.path)) await volume.destroy();
+    await removeUnusedImages(this.#btrfs, this.#path);
   }
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
@@ -140,7 +138,7 @@ export class BtrfsStorage implements StorageDriver {
       ids.map(async (id) => {
         const record = await this.#volume(id).read();
         if (record === undefined) return { id, exists: false, versions: [] };
-        const { next: _next, endedLive: _ended, incomingFrom: _from, stamp, ...said } = record;
+        const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...said } = record;
         const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
         return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
       }),

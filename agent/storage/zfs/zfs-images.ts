@@ -1,10 +1,10 @@
 /** Images as snapshots, of which new volumes are clones. Each is a dataset `image-KEY` beside the volumes, and stays while one of them needs it. */
-import { createHash } from "node:crypto";
 import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import { Turns } from "../../turns.ts";
-import { askAboutFile, ensureDiskFile, requireFit } from "../disk-file.ts";
+import { ensureDiskFile, requireFit } from "../disk-file.ts";
 import type { NewVolume } from "../driver.ts";
+import { imageKey } from "../image-key.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, type Settings } from "./zfs-cli.ts";
 import { makeFileSystem } from "./zfs-file-system.ts";
 import { fillZvol, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
@@ -27,16 +27,12 @@ export async function cloneImage(
   const { host, zfs } = parts;
   const format = parts.formatOf(undefined, fileSystem !== undefined);
   if (fileSystem === undefined) await requireFit(host, dataset, sizeBytes, image);
-  // A file in the host's image folder may be replaced under its name.
-  const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
-  // An archive is unpacked with one id map, and is known to fit one quota.
-  const shape = fileSystem === undefined ? "" : JSON.stringify([fileSystem.idMap, sizeBytes]);
-  const key = createHash("sha256").update(`${image} ${identity}${shape}`).digest("hex").slice(0, 16);
+  const { key, bytes } = await imageKey(host, { image, sizeBytes, fileSystem });
   const base = `${parts.dataset}/image-${key}`;
   await turns.run(parts.dataset, async () => {
     if ((await zfs.own(`${base}@${SNAPSHOT}`)) === undefined) {
       await removeUnused(parts);
-      if (fileSystem === undefined) await makeImage(parts, base, image, Number.parseInt(identity, 10));
+      if (fileSystem === undefined) await makeImage(parts, base, image, bytes);
       else await makeFileSystem(parts, base, { image, sizeBytes, fileSystem }, NO_AUTO_SNAPSHOTS);
       await zfs.change("snapshot", `${base}@${SNAPSHOT}`);
     }

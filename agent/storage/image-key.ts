@@ -1,0 +1,17 @@
+import { createHash } from "node:crypto";
+import type { Host } from "../host/index.ts";
+import { askAboutFile } from "./disk-file.ts";
+import type { NewVolume } from "./driver.ts";
+
+/** Volumes with the same key can be clones of one prepared image. `bytes` is the size of the file. */
+export async function imageKey(
+  host: Host,
+  { image, sizeBytes, fileSystem }: NewVolume & { readonly image: string },
+): Promise<{ key: string; bytes: number }> {
+  // A file in the host's image folder may be replaced under its name.
+  const identity = (await askAboutFile(host, "stat", ["-L", "-c", "%s %i %y %z"], image)) ?? "";
+  // An archive is unpacked with one id map, and is known to fit one quota.
+  const shape = fileSystem === undefined ? "" : JSON.stringify([fileSystem.idMap, sizeBytes]);
+  const key = createHash("sha256").update(`${image} ${identity}${shape}`).digest("hex").slice(0, 16);
+  return { key, bytes: Number.parseInt(identity, 10) };
+}
