@@ -76,8 +76,15 @@ describe("a new file system", anyStorage, () => {
       await shell(lab.n1, `${program} -1 <${archive} >/run/images/${program}`);
       assert.equal(await list(lab.n1, (await made({ image: `/run/images/${program}` })).path), plain, program);
     }
-    for (const _ of [1, 2])
-      assert.equal(await list(lab.n1, (await made({ image: archive, mayClone: true })).path), plain);
+    const clones = [await made({ image: archive, mayClone: true }), await made({ image: archive, mayClone: true })];
+    const all = underTest.name === "btrfs" ? "btrfs subvolume list /run/pool/guests" : "zfs list -H -t filesystem";
+    for (const { volume, path } of clones) {
+      assert.equal(await shell(lab.n1, `${all} | grep -c image-`), "1");
+      assert.equal(await list(lab.n1, path), plain);
+      await inside(lab.n1, path, "rm bin/su");
+      await lab.n1.storage.destroy?.(volume);
+    }
+    assert.doesNotMatch(await shell(lab.n1, all), /image-/);
   });
 
   it("has the ACLs of an archive that holds them only as text, or only as extended attributes", async () => {
@@ -88,6 +95,14 @@ describe("a new file system", anyStorage, () => {
       await shell(lab.n1, `tar --numeric-owner --${form} -C /run/images/tree -cf /run/images/${form} .`);
       assert.equal(await acls(`/run/images/${form}`), wanted, form);
     }
+  });
+
+  it("is never made of a disk", async () => {
+    const volume = next();
+    const { path } = await lab.n1.storage.ensureVolume(volume, { sizeBytes, guest: volume.guest });
+    await assert.rejects(made({}, volume), { reason: "NameTaken" });
+    await assert.rejects(start(lab.n1, volume), { reason: "NameTaken" });
+    assert.equal((await lab.n1.storage.activate(volume, volume.guest)).path, path);
   });
 
   it("loses nothing in the room for downloads", async () => {
@@ -158,6 +173,8 @@ describe("a replicated file system", anyStorage, () => {
   const newest = async (node: TestNode) => (await node.storage.inspect([volume]))[0]?.versions.at(-1) ?? assert.fail();
   const CHANGES = `rm bin/sudo etc/link; mv srv/data srv/moved; cp --reflink=auto srv/moved etc/c..d; ln -s ../srv etc/link
     mknod dev/zero c 1 5; chown 100007 bin/ping; echo new >new; ln -f etc/a..b srv/sparse`;
+  /** mmap(2), and read(2) into the mapping. Nobody writes the page back. */
+  const MAPPED = `perl -e 'open F, "+<srv/data"; open R, "</dev/urandom"; syscall(0, fileno(R), syscall(9, 0, 4096, 3, 1, fileno(F), 0), 16) == 16 or die'`;
 
   it("is sent again after a change of a mode alone, and not without a change", async () => {
     const { path } = await made({ image: archive }, volume);
@@ -170,6 +187,15 @@ describe("a replicated file system", anyStorage, () => {
     assert.equal(await lab.n1.storage.replication?.isUnchanged?.(volume, before), false);
     assert.notEqual((await run(lab.n1, lab.n2)).bytes, 0);
     await setsOn(lab.n1).release([volume], name);
+  });
+
+  it("is sent with what was written through a mapping", async () => {
+    const path = await start(lab.n1, volume);
+    const sum = await inside(lab.n1, path, `${MAPPED}; md5sum <srv/data`);
+    await run(lab.n1, lab.n2);
+    const view = await lab.n2.storage.snapshots?.open(volume, (await newest(lab.n2)).name, "test");
+    assert.equal(await shell(lab.n2, `md5sum <${view}/srv/data`), sum);
+    await lab.n2.storage.snapshots?.close(volume, "test");
   });
 
   it("gives a drill and a clone its files from the copy, for the same id map only", async () => {

@@ -57,6 +57,8 @@ export function hostAt(reach: StorageHost["reach"]): Host {
       })),
     removeFile: async (path) => void (await commands.run("rm", ["-f", path], { timeoutMs })),
     folders: {
+      isThere: async (path) =>
+        (await commands.run("test", ["-e", path], { timeoutMs, exitCodes: [0, 1] })).exitCode === 0,
       list: async (path) =>
         (await commands.run("ls", ["-A", path], { timeoutMs, exitCodes: [0, 2] })).stdout.split("\n").filter(Boolean),
       make: async (path, mode) =>

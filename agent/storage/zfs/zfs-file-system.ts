@@ -5,7 +5,15 @@ import { Turns } from "../../turns.ts";
 import { requireSize } from "../disk-file.ts";
 import type { NewVolume } from "../driver.ts";
 import { type FileSystem, fillFileSystem, MOUNTS } from "../file-system.ts";
-import { asOptions, FILE_SYSTEM_PROPERTY, type Properties, type Settings, type ZfsCli } from "./zfs-cli.ts";
+import {
+  asOptions,
+  FILE_SYSTEM_PROPERTY,
+  GUEST_PROPERTY,
+  type Properties,
+  REPLICA_PROPERTY,
+  type Settings,
+  type ZfsCli,
+} from "./zfs-cli.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
 
 /** OpenZFS drops ACLs unless it is told to keep them. */
@@ -19,6 +27,18 @@ export function isFileSystem(own: Properties | undefined): boolean {
 
 export function mountpointOf(dataset: string): string {
   return `${MOUNTS}/${dataset.replaceAll("/", "+")}`;
+}
+
+/** What was written through a mapping is only in the page cache, which neither a snapshot nor `zpool sync` looks at. Does nothing to a disk. */
+export async function flushPages(host: Host, dataset: string): Promise<void> {
+  if (await host.folders.isThere(mountpointOf(dataset)))
+    await host.run("sync", ["--file-system", "--", mountpointOf(dataset)], { timeoutMs: 300_000 });
+}
+
+/** @throws QuorateError NameTaken, if the dataset is the disk of a guest. One that other software made, or a copy, may not say what it is. */
+export function requireNoDisk(dataset: string, own: Properties): void {
+  if (isFileSystem(own) || own.get(GUEST_PROPERTY)?.local !== true || own.get(REPLICA_PROPERTY)?.local === true) return;
+  throw new QuorateError("NameTaken", `${dataset} is a disk, and its guest needs a file system; rename the dataset`);
 }
 
 /** It is mounted only while it is open, and where only root gets to it. */

@@ -13,6 +13,7 @@ import {
   type ZfsCli,
   zfsFailure,
 } from "./zfs-cli.ts";
+import { flushPages } from "./zfs-file-system.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
 import { markCommands, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
@@ -54,6 +55,7 @@ export class ZfsReplication implements ReplicationStorage {
   async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) checkedJob(job, id.vmid);
     if (snapshotJob(name) !== job) throw notOurs(`snapshot ${JSON.stringify(name)} is not named after job ${job}`);
+    for (const id of ids) await flushPages(this.#host, this.#of(id));
     const snapshots = ids.map((id) => `${this.#of(id)}@${name}`);
     const options = asOptions(stampSetting(stamp));
     if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...options, ...snapshots);
@@ -73,6 +75,7 @@ export class ZfsReplication implements ReplicationStorage {
     const newest = before.versions.at(-1);
     if (newest === undefined || before.writtenBytes) return false;
     const { openZfs } = await this.#zfs.features();
+    await flushPages(this.#host, this.#of(id));
     // The open transaction group is not counted yet.
     if (openZfs) await this.#zfs.syncPool(this.#dataset);
     else if (!(await isReservationWhole(this.#zfs, this.#of(id)))) return false;

@@ -15,6 +15,7 @@ import { ZfsBranches } from "./zfs-branches.ts";
 import {
   AUTO_SNAPSHOT_PROPERTY,
   asOptions,
+  FILE_SYSTEM_PROPERTY,
   GUEST_PROPERTY,
   type Properties,
   REPLICA_PROPERTY,
@@ -22,7 +23,7 @@ import {
   ZfsCli,
 } from "./zfs-cli.ts";
 import { examineVolume } from "./zfs-existing.ts";
-import { fileSystemFormat, isFileSystem, makeFileSystem } from "./zfs-file-system.ts";
+import { fileSystemFormat, isFileSystem, makeFileSystem, requireNoDisk } from "./zfs-file-system.ts";
 import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
 import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
@@ -97,6 +98,7 @@ export class ZfsStorage implements StorageDriver {
         `${dataset} is the target of replication job ${job}; it is not a new volume`,
       );
     }
+    if (options.fileSystem !== undefined) requireNoDisk(dataset, properties);
     const format = this.#parts.formatOf(properties, options.fileSystem !== undefined);
     if (format.isFileSystem && found !== undefined && whose === undefined)
       throw otherGuest(dataset, "has files without the uid of a Guest object", adopt(dataset, options.guest));
@@ -185,6 +187,12 @@ export class ZfsStorage implements StorageDriver {
     // A copy from another node must not choose its own mountpoint. On the guest's own disk, an administrator may set it.
     if (replicaOf(properties) === undefined) requireMountpointOfThisHost(dataset, properties);
     else requireNothingOfItsOwn(dataset, known);
+    if (fileSystem !== undefined) {
+      requireType(dataset, properties, "filesystem");
+      requireNoDisk(dataset, properties);
+      // Before the uid, with which it would count as a disk.
+      await this.#zfs.set(dataset, properties, { [FILE_SYSTEM_PROPERTY]: "yes" });
+    }
     if (whose === undefined) await this.#say(dataset, guest);
     // A promotion that was killed has left half a disk there.
     const format = this.#parts.formatOf(properties, fileSystem !== undefined);
