@@ -8,7 +8,7 @@ export { showOwnLoads } from "./own-load.ts";
 export { ensureHostPackages } from "./packages.ts";
 export { whyNoLab } from "./requirements.ts";
 export { type RunOptions, type RunResult, run } from "./run.ts";
-export { findSites, type Site, type SiteNames, type Sites, sitesDown, sitesUp } from "./sites.ts";
+export { type Site, type SiteNames, type Sites, sitesDown, sitesUp } from "./sites.ts";
 export { labProcesses, tearDown } from "./tear-down.ts";
 export { labUp } from "./up.ts";
 export { waitFor } from "./wait.ts";
