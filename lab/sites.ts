@@ -1,6 +1,6 @@
 import { LabCgroups } from "./cgroups.ts";
 import type { LabHost } from "./host.ts";
-import { findLab, type Lab } from "./lab.ts";
+import type { Lab } from "./lab.ts";
 import { joinPrefix } from "./namespace.ts";
 import { layout } from "./state.ts";
 import { tearDown } from "./tear-down.ts";
@@ -64,12 +64,6 @@ export async function sitesUp(names: SiteNames, options: Omit<LabOptions, "name"
     await sites.wan.nft(site.end, translation(site));
   }
   return sites;
-}
-
-/** The sites of an earlier `sitesUp`, if both are up. */
-export function findSites(names: SiteNames): Sites | undefined {
-  const [first, second] = names.map((name) => findLab(name));
-  return first && second && new Sites(first, second);
 }
 
 export async function sitesDown(names: SiteNames): Promise<void> {

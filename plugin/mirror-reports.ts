@@ -1,5 +1,13 @@
 /** Peers and mirrored guests as data, for the tables, the page and `-o json`. */
-import { CLUSTER_PEERS, type ClusterPeer, findCondition, GUEST_MIRRORS, type GuestMirror } from "../crds/index.ts";
+import {
+  CLUSTER_PEERS,
+  type ClusterPeer,
+  findCondition,
+  GUEST_MIRRORS,
+  type Guest,
+  type GuestMirror,
+  MIRROR_ANNOTATION,
+} from "../crds/index.ts";
 import { progressText } from "./age.ts";
 import { listIfServed, type Reader, type Safeguard } from "./cluster-view.ts";
 import { fingerprintsOf } from "./fingerprints.ts";
@@ -97,4 +105,17 @@ function holds(condition: { readonly status: string } | undefined): boolean | un
 
 export function scheduleText({ intervalSeconds, schedule = "" }: GuestMirrorReport): string {
   return intervalSeconds === undefined ? schedule : `every ${intervalSeconds}s`;
+}
+
+/** Why its mirror keeps a guest from running at this site. */
+export function whyHeld(mirrors: readonly GuestMirrorReport[], guest: Guest | undefined): string | undefined {
+  const mirror =
+    guest?.metadata.annotations?.[MIRROR_ANNOTATION] && mirrors.find(({ name }) => name === guest.metadata.name);
+  if (!mirror) return undefined;
+  if (mirror.phase === "Following")
+    return `${mirror.peerName} is its primary; kubectl quorate promote ${mirror.name} brings it here`;
+  if (mirror.phase !== "Active") return mirror.message;
+  return mirror.reason === "WaitsForPeer" && guest?.status?.state !== "Running"
+    ? `it waits for an answer from ${mirror.peerName}`
+    : undefined;
 }

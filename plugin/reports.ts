@@ -12,7 +12,7 @@ import {
 import { progressText } from "./age.ts";
 import { concerns, isBad, outOfDate } from "./attention.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "./cluster-view.ts";
-import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports } from "./mirror-reports.ts";
+import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirror-reports.ts";
 
 /**
  * What the views show, as data. The tables for people and `-o json` for programs are made of it, and docs/cli.md describes it.
@@ -148,13 +148,14 @@ export interface ProblemReport extends Pick<Condition, "type" | "status" | "reas
 }
 
 export function statusReport(view: ClusterView, safeguards: readonly Safeguard[] = []): StatusReport {
+  const mirrors = mirrorReports(safeguards);
   return {
     cluster: clusterReport(view),
     nodes: nodeReports(view),
-    guests: guestReports(view),
+    guests: guestReports(view, mirrors),
     replicationJobs: jobReports(view),
     peers: peerReports(safeguards),
-    mirrors: mirrorReports(safeguards),
+    mirrors,
     problems: concerns(view, safeguards).map(({ kind, name, condition: { type, status, reason, message } }) => ({
       kind,
       name,
@@ -279,11 +280,14 @@ export function unconfirmedSinceOf(guest: Guest | undefined): string | undefined
   return ready?.reason === NOT_CONFIRMED ? ready.lastTransitionTime : undefined;
 }
 
-function guestReports({ guests, resources }: ClusterView): GuestReport[] {
+function guestReports({ guests, resources }: ClusterView, mirrors: readonly GuestMirrorReport[]): GuestReport[] {
   const known = new Map(resources.map((resource) => [resource.metadata.name, resource]));
   const names = new Set(guests.map(({ metadata }) => metadata.name));
   return [
-    ...guests.map((guest) => guestReport(guest.metadata.name, guest, known.get(guest.metadata.name))),
+    ...guests.map((guest) => {
+      const report = guestReport(guest.metadata.name, guest, known.get(guest.metadata.name));
+      return { ...report, message: whyHeld(mirrors, guest) ?? report.message };
+    }),
     ...resources
       .filter(({ metadata }) => !names.has(metadata.name))
       .map((resource) => guestReport(resource.metadata.name, undefined, resource)),

@@ -2,11 +2,13 @@ import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import {
   findCondition,
+  GUEST_MIRRORS,
   GUESTS,
   type Guest,
   HA_RESOURCES,
   type HAResource,
   isOnDemand,
+  MIRROR_ANNOTATION,
   REQUEST_ANNOTATION,
   type RunRequest,
   type RunStrategy,
@@ -72,6 +74,12 @@ export async function ask(client: Api, namespace: string, name: string, action: 
   if (guest === undefined && (resource === undefined || action === "Restart"))
     throw notFound("Guest", "guests", name, namespace);
   refuseImpossible(name, namespace, action, guest, resource);
+  const mirror = guest?.metadata.annotations?.[MIRROR_ANNOTATION] ? await client.get(GUEST_MIRRORS, key) : undefined;
+  if (action !== "Stop" && mirror?.status?.role === "Standby")
+    throw new QuorateError(
+      "NotPromoted",
+      `${mirror.spec.peerName} is the primary of ${name}; to run it here: kubectl quorate promote ${name} -n ${namespace}`,
+    );
   const state = action === "Stop" ? "Stopped" : "Started";
   const isNew = resource !== undefined && resource.spec.state !== state;
   if (isNew) await client.mergePatch(HA_RESOURCES, key, { spec: { state } }, BY_PLUGIN);

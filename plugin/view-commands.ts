@@ -7,6 +7,7 @@ import { type Connection, objectName } from "./connection.ts";
 import { explainResource } from "./explain-resource.ts";
 import { notFound } from "./failures.ts";
 import { bridgeRules, firewallRules } from "./firewall.ts";
+import { mirrorReports, readMirroring } from "./mirror-reports.ts";
 import { nodeReports } from "./reports.ts";
 import { showNodes } from "./show-nodes.ts";
 import { showStatus } from "./show-status.ts";
@@ -72,7 +73,8 @@ async function explain({ client, namespace }: Connection, guest: string, format:
   const view = await readCluster(client, namespace, clock.wallMs());
   if (![...view.resources, ...view.guests].some(({ metadata }) => metadata.name === guest))
     throw notFound("HAResource", "haresources", guest, namespace);
-  const report = whyReport(view, guest, await readWarnings(client, namespace, "HAResource", guest));
+  const mirrors = mirrorReports(await readMirroring(client, namespace));
+  const report = whyReport(view, guest, await readWarnings(client, namespace, "HAResource", guest), mirrors);
   show(format, report, (nowMs, look) => explainResource(report, nowMs, look));
 }
 

@@ -9,6 +9,7 @@ import {
 } from "../crds/index.ts";
 import type { Event } from "../kube/index.ts";
 import { type ClusterView, timeOfEvent } from "./cluster-view.ts";
+import { type GuestMirrorReport, whyHeld } from "./mirror-reports.ts";
 import { isInForce, type NodeVerdict, nodeVerdicts, whereDataIs } from "./node-verdicts.ts";
 import { reasonsOf, reasonsWithoutHa } from "./reasons.ts";
 import { unconfirmedSinceOf } from "./reports.ts";
@@ -82,13 +83,20 @@ export interface RuleFacts {
  * @param name of a guest, of which there is the Guest, the HAResource or both
  * @param warnings events about its HAResource, oldest first
  */
-export function whyReport(view: ClusterView, name: string, warnings: readonly Event[]): WhyReport {
+export function whyReport(
+  view: ClusterView,
+  name: string,
+  warnings: readonly Event[],
+  mirrors: readonly GuestMirrorReport[] = [],
+): WhyReport {
   const guest = view.guests.find(({ metadata }) => metadata.name === name);
   const resource = view.resources.find(({ metadata }) => metadata.name === name);
+  const held = whyHeld(mirrors, guest);
+  const usual = () => (resource === undefined ? reasonsWithoutHa(view, guest) : reasonsOf(view, resource, guest));
   return {
     name,
     namespace: view.namespace,
-    reasons: resource === undefined ? reasonsWithoutHa(view, guest) : reasonsOf(view, resource, guest),
+    reasons: held === undefined ? usual() : [held],
     guest: guest && guestFacts(view, guest),
     ha: resource && haFacts(view, resource, guest, warnings),
   };

@@ -97,7 +97,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
       await assertDifference(from, bytesBefore);
     }
     assert.equal(watch.most, 1);
-    assert.doesNotMatch(await west.plugin("status"), /\n(Guest|HAResource) web1/);
+    assert.doesNotMatch(await west.plugin("status"), / web1 +Ready=/);
   });
 
   it("is promoted when its site loses power, and does not start there when that returns before the link", async () => {
@@ -119,12 +119,18 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     await until(
       "east to wait for its peer",
       async () => {
-        const [{ status }, node] = [await east.mirror(), await east.installed.node("n1")];
-        return status.clearance === undefined && node.status.state === "Online";
+        const [mirror, node] = [await east.mirror(), await east.installed.node("n1")];
+        return findCondition(mirror, "Ready").reason === "WaitsForPeer" && node.status.state === "Online";
       },
       180_000,
     );
     await systemClock.sleep(HELD_MS);
+    for (const alert of ["QuoratePeerUnreachable", "QuorateMirrorStartHeld", "QuorateMirrorLate"])
+      await until(
+        `${alert} to be pending`,
+        async () => (await queries[0](`ALERTS{alertname="${alert}",peer="west"}`)).length > 0,
+        180_000,
+      );
     assert.match(await east.plugin("status"), /\nGuestMirror web1 .*west/);
     assert.equal(watch.most, 1);
 
@@ -168,11 +174,9 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     await until("a run", async () => /of changes/.test(await east.plugin("mirror run all")));
   });
 
-  it("has given Prometheus at each site data for the dashboard's queries, and the alerts their causes", async () => {
+  it("has given Prometheus at each site data for the dashboard's queries", async () => {
     assert.ok(dashboardQueries().some(isOfMirrors));
     for (const query of queries)
       for (const each of dashboardQueries().filter(isOfMirrors)) assert.notDeepEqual(await query(each), [], each);
-    for (const alert of ["QuoratePeerUnreachable", "QuorateMirrorLate", "QuorateMirrorStartHeld"])
-      assert.notDeepEqual(await queries[0](`ALERTS{alertname="${alert}",namespace="lab",peer="west"}`), [], alert);
   });
 });

@@ -44,7 +44,7 @@ export async function followRun(at: Connection, { metadata, spec }: Mirror, { ti
     const waiting = guests.filter((guest) => !ended.has(guest.metadata.name));
     const shown = waiting.find(({ status }) => status?.transfer?.state === "Running") ?? waiting[0];
     if (shown !== undefined)
-      printer.progress(`${shown.metadata.name}: ${mirrorReport(shown).message ?? "waits for its run"}`);
+      printer.progress(`${shown.metadata.name}: ${mirrorReport(shown).message ?? "not sent yet"}`);
     const obstacle = shown === undefined && guests.length < count ? obstacleOf(mirror) : undefined;
     if (obstacle !== undefined) throw new QuorateError("RunFailed", `${name}: ${obstacle.text}`);
     return (shown === undefined && guests.length >= count) || undefined;

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   CLUSTER_PEERS,
+  findCondition,
   GUEST_MIRRORS,
   GUESTS,
   MIRRORS,
@@ -137,7 +138,7 @@ async function confirmPrimary(
       "NoConsentNeeded",
       `${spec.peerName} is the primary of ${name}; kubectl quorate promote brings it here`,
     );
-  if (status.clearance !== undefined || status.contactRequest === undefined)
+  if (findCondition(mirror, "Ready")?.reason !== "WaitsForPeer" || status.contactRequest === undefined)
     throw new QuorateError(
       "NoConsentNeeded",
       `${name} does not wait for ${spec.peerName}; see kubectl quorate why ${name} -n ${namespace}`,

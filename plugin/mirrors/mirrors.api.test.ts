@@ -3,7 +3,15 @@ import { after, before, describe, it } from "node:test";
 import { pino } from "pino";
 import { authorityController } from "../../controllers/certificates/index.ts";
 import { runController } from "../../controllers/runtime/index.ts";
-import { CLUSTER_PEERS, GUEST_MIRRORS, MIRRORS, PROMOTIONS, WITHOUT_PEER_ANNOTATION } from "../../crds/index.ts";
+import {
+  CLUSTER_PEERS,
+  GUEST_MIRRORS,
+  GUESTS,
+  MIRROR_ANNOTATION,
+  MIRRORS,
+  PROMOTIONS,
+  WITHOUT_PEER_ANNOTATION,
+} from "../../crds/index.ts";
 import { startApi } from "../../crds/testing/index.ts";
 import { CONFIG_MAPS, KubeClient } from "../../kube/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
@@ -181,11 +189,23 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
   });
 
   it("lets a guest start without its peer only on a confirmation", async () => {
-    await status("east", "GuestMirror", "db1", { contactRequest: "first" });
+    await status("east", "GuestMirror", "db1", {
+      contactRequest: "first",
+      clearance: { witnesses: ["a boot that is over"] },
+      conditions: [condition("Ready", "False", "WaitsForPeer")],
+    });
     await fails("east", "mirror confirm-primary db1", 64, /it will run at both sites/);
     await passes("east", "mirror confirm-primary db1 --yes");
     const { metadata } = await client.get(GUEST_MIRRORS, { namespace: "east", name: "db1" });
     assert.equal(metadata.annotations[WITHOUT_PEER_ANNOTATION], "first");
+  });
+
+  it("says of a guest at its standby where it runs, and does not start it", async () => {
+    const metadata = { annotations: { [MIRROR_ANNOTATION]: "web1" } };
+    await client.mergePatch(GUESTS, { namespace: "east", name: "web1" }, { metadata }, { fieldManager: "test" });
+    await status("east", "GuestMirror", "web1", { role: "Standby", phase: "Following" });
+    await fails("east", "start web1", 1, /west is the primary of web1; to run it here: kubectl quorate promote/);
+    assert.match(await passes("east", "why web1"), /west is its primary/);
   });
 
   it("promotes without the peer only with both confirmations, and tells how it ends", async () => {

@@ -30,7 +30,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
   const guest = cluster.guests.find(({ metadata }) => metadata.name === name);
   const resource = cluster.resources.find(({ metadata }) => metadata.name === name);
   const jobs = status.replicationJobs.filter(({ guestName }) => guestName === name);
-  const why = whyReport(cluster, name, []);
+  const why = whyReport(cluster, name, [], status.mirrors);
   const isIts = (kind = "", object = "") =>
     kind === "ReplicationJob"
       ? jobs.some((job) => job.name === object)
