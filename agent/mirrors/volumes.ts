@@ -1,7 +1,14 @@
 /** A mirror's volumes and snapshots under the names of this site. Pure. */
 import { bytesOf, type GuestMirror, volumeUidOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import type { GuestVolume, StorageDriver, Version, VolumeRef, VolumeState } from "../storage/index.ts";
+import {
+  type GuestVolume,
+  isOwnerId,
+  type StorageDriver,
+  type Version,
+  type VolumeRef,
+  type VolumeState,
+} from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 
 export interface SizedVolume extends GuestVolume {
@@ -56,8 +63,10 @@ export function usableSet(
     ({ name }) => name,
   );
   const volumesOf = (name: string) => having.get(name)?.map(({ state }) => state) ?? [];
+  // A snapshot gets its stamp a moment after it has arrived. Those of jobs are of the volumes that were here.
+  const unstamped = (job: string) => (isOwnerId(job) ? wanted : states.length);
   const isWhole = ({ name, job, stamp }: Version) =>
-    job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? states.length, wanted);
+    job !== undefined && volumesOf(name).length >= Math.min(stamp?.volumes ?? unstamped(job), wanted);
   const sets = states.flatMap(({ versions }) => versions.findLast(isWhole) ?? []);
   return sets
     .map(({ name }) => ({ name, volumes: volumesOf(name) }))

@@ -1,6 +1,6 @@
 export { forward } from "./forward.ts";
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-runner.ts";
-export { type MirroredGuests, NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
+export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
 export { epochOn, newestCompleteSet } from "./planner.ts";
 export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 export { replicate } from "./run.ts";

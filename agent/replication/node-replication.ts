@@ -46,7 +46,7 @@ export interface NodeReplicationOptions
 }
 
 /** What replication must know of mirrors. */
-export interface MirroredGuests {
+interface MirroredGuests {
   /** The guest's disks here are a peer's to write, or are about to change their role. No snapshot of them is made. */
   isBarred(guest: string): boolean;
   /** As `Admission.vmidOf`, for standby copies. */
