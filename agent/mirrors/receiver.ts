@@ -183,7 +183,8 @@ export class Receiver {
    * one run after this site's last, ordered by the time in the name, which all volumes share.
    */
   #stamp(name: string, told: Stamp | undefined, { sender, grant, states }: Context): Stamp {
-    if (told?.epoch !== sender.epoch)
+    // A stream that is resumed may be of an earlier epoch.
+    if (told?.epoch === undefined || told.epoch > sender.epoch)
       throw new QuorateError("ProtocolError", `snapshot ${name} comes without the epoch of its sender`);
     const versions = states.flatMap((state) => state.versions);
     const last = versions.reduce((most, { stamp }) => Math.max(most, stamp?.run ?? 0), 0);
@@ -191,8 +192,8 @@ export class Receiver {
     // The Guest's number follows the disks, so it counts only until something has come in this epoch.
     const counted = this.#parts.guestOf(grant.mirror)?.status?.run?.number ?? 0;
     const run = versions.some((one) => hasCome(one) && one.stamp?.run === last) ? last : Math.max(counted, last) + 1;
-    const { dataTime, epoch, volumes } = told;
-    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, epoch, volumes });
+    const { dataTime, volumes } = told;
+    const stamp = asStamp({ run, sequence: sequenceOf(name), dataTime, epoch: sender.epoch, volumes });
     if (stamp !== undefined && stamp.sequence > 0) return stamp;
     throw new QuorateError("ProtocolError", `snapshot ${name} has no valid time; is the sender's clock right?`);
   }

@@ -1,0 +1,355 @@
+/** Two sites on real storages: see `testing/played-site.ts`. Only the second site dials. The tests are one story. */
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { after, afterEach, before, describe, it } from "node:test";
+import { anyStorage, underTest } from "../../agent/storage/testing/under-test.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTER_PEERS,
+  CLUSTERS,
+  findCondition,
+  GUEST_MIRRORS,
+  GUESTS,
+  type GuestMirrorStatus,
+  HOST_OFF_ANNOTATION,
+  MIGRATIONS,
+  MIRRORS,
+  nodeLeaseName,
+  PROMOTIONS,
+  RECOVERY_POINTS,
+  REPLICATION_JOBS,
+  RETIRE_AUTHORITY_ANNOTATION,
+} from "../../crds/index.ts";
+import { LEASES, leaseTerm } from "../../kube/index.ts";
+import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { Cable, type PlayedHost, PlayedSite, startManagement, until } from "./testing/played-site.ts";
+
+const MIB = 2 ** 20;
+const VOLUMES = ["root", "data"];
+
+describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.skip }, () => {
+  let [east, west] = [] as unknown as [PlayedSite, PlayedSite];
+  let cables: Cable[] = [];
+  const stack = new AsyncDisposableStack();
+  let serial = 0;
+
+  const status = async (site: PlayedSite, name = "web") => (await site.get(GUEST_MIRRORS, name))?.status ?? {};
+  const untilStatus = async (
+    site: PlayedSite,
+    what: string,
+    holds: (status: GuestMirrorStatus) => unknown,
+    name = "web",
+  ) =>
+    (await until(`${site.name}: ${what}`, () => status(site, name).then((now) => (holds(now) ? now : undefined)))) ??
+    {};
+  const runsAt = (site: PlayedSite, name = "web") => site.hosts.find(({ guests }) => guests.started.has(name));
+  const untilRuns = async (site: PlayedSite, name = "web"): Promise<PlayedHost> => {
+    const isUp = async () => (await site.get(GUESTS, name))?.status?.state === "Running" && runsAt(site, name);
+    return (await until(`${name} to run at ${site.name}`, isUp)) || assert.fail();
+  };
+  const diskOf = async (site: PlayedSite, volume: string, name = "web") => {
+    const vmid = (await site.get(GUESTS, name))?.status?.vmid;
+    return `/run/pool/guests/vm-${vmid}-${volume}/${underTest.name === "btrfs" ? "live/" : ""}disk.raw`;
+  };
+  const write = async (site: PlayedSite, mib = 1, name = "web") => {
+    for (const volume of VOLUMES) {
+      const where = `of=${await diskOf(site, volume, name)} seek=${serial++ % 8}`;
+      await (await untilRuns(site, name)).sh(
+        `dd if=/dev/urandom ${where} bs=1M count=${mib} conv=notrunc,nocreat,fsync`,
+      );
+    }
+  };
+  const digests = async (site: PlayedSite) => {
+    const host = await untilRuns(site);
+    return Promise.all(VOLUMES.map(async (volume) => host.sh(`md5sum <${await diskOf(site, volume)}`)));
+  };
+  const setMirror = (spec: object, name = "all") => east.patch(MIRRORS, name, { spec });
+  /** One run from the primary. */
+  const send = async (from: PlayedSite) => {
+    const runNow = `run-${++serial}`;
+    await setMirror({ runNow });
+    return (await untilStatus(from, runNow, ({ sent }) => sent?.runNow === runNow)).sent ?? assert.fail();
+  };
+  const untilCopied = async (from: PlayedSite, to: PlayedSite, nodes = 2) => {
+    const time = (name = "") => name.slice(name.lastIndexOf("-"));
+    const { sent } = await status(from);
+    const has = (now: GuestMirrorStatus) =>
+      now.nodes?.filter((node) => time(node.snapshotName) === time(sent?.snapshotName));
+    return untilStatus(to, `${nodes} copies of ${sent?.snapshotName}`, (now) => (has(now)?.length ?? 0) >= nodes);
+  };
+  const promote = async (site: PlayedSite, spec: object = {}) => {
+    const name = `p${++serial}`;
+    await site.create(PROMOTIONS, name, { guestNames: ["web"], ...spec });
+    const ended = await until(name, async () =>
+      [await site.get(PROMOTIONS, name)].find((one) => one?.status?.completionTime),
+    );
+    assert.equal(ended?.status?.phase, "Completed", JSON.stringify(ended?.status));
+    await untilRuns(site);
+  };
+  const firstRunOf = (site: PlayedSite, epoch: number) =>
+    untilStatus(site, `a run of epoch ${epoch}`, ({ sent }) => sent?.epoch === epoch);
+  const replicate = async (site: PlayedSite) => {
+    const runNow = `job-${++serial}`;
+    if ((await site.get(REPLICATION_JOBS, "web.n2")) === undefined) {
+      const spec = { guestName: "web", targetNodeName: "n2", schedule: "yearly" };
+      await site.create(REPLICATION_JOBS, "web.n2", spec);
+    }
+    await site.patch(REPLICATION_JOBS, "web.n2", { spec: { runNow } });
+    const job = await until(runNow, async () => {
+      const { status } = (await site.get(REPLICATION_JOBS, "web.n2")) ?? {};
+      return status?.observedRunNow === runNow && status.state !== "Running" ? status : undefined;
+    });
+    assert.equal(job?.lastRun?.outcome, "Succeeded", job?.log?.join("\n"));
+    return job?.lastRun;
+  };
+  const move = async (site: PlayedSite, more: object = {}) => {
+    const name = `m${++serial}`;
+    const { nodeName } = (await site.get(GUESTS, "web"))?.status ?? {};
+    const targetNodeName = nodeName === "n1" ? "n2" : "n1";
+    await site.create(MIGRATIONS, name, { guestName: "web", targetNodeName, mode: "Relocate", ...more });
+    await until(name, async () => (await site.get(MIGRATIONS, name))?.status?.completionTime);
+    assert.equal(findCondition(await site.get(MIGRATIONS, name), "Succeeded")?.status, "True");
+    assert.equal((await untilRuns(site)).name, targetNodeName);
+  };
+  const createGuest = (site: PlayedSite, name: string, size = "16Mi") =>
+    site.create(GUESTS, name, {
+      ...{ runStrategy: "Always", resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" } },
+      volumes: VOLUMES.map((volume) => ({ name: volume, storageName: site === east ? "tank" : "vault", size })),
+    });
+  const accept = (from: string, to: string) => ({ guestNames: ["web", "big"], storages: [{ from, to }], copies: 2 });
+  const points = async (site: PlayedSite) => (await site.list(RECOVERY_POINTS)).map(({ spec }) => spec.location);
+  const everything = async (site: PlayedSite) => {
+    const of = async ({ storage }: PlayedHost) => storage.inspect((await storage.list()).map(({ id }) => id));
+    return (await Promise.all(site.hosts.map(of)))
+      .flat()
+      .map(({ id, versions }) => [id, versions.map(({ name }) => name)]);
+  };
+  const untilLinked = (site: PlayedSite, peer: string, connected: boolean) =>
+    until(`${site.name} to be ${connected ? "connected" : "cut off"}`, async () => {
+      const nodes = (await site.get(CLUSTER_PEERS, peer))?.status?.nodes ?? [];
+      return nodes.length === 2 && nodes.every((node) => node.connected === connected) ? nodes : undefined;
+    });
+
+  before(async () => {
+    const plane = await startManagement(stack);
+    const start = async (...words: [string, number, string]) => stack.use(await PlayedSite.start(plane, ...words));
+    [east, west] = await Promise.all([start("east", 1, "tank"), start("west", 2, "vault")]);
+    cables = await Promise.all(east.hosts.map(async (host) => stack.use(await Cable.to(host))));
+    // Both get the first vmid of their site.
+    await Promise.all([createGuest(east, "web"), createGuest(west, "local")]);
+    await Promise.all([untilRuns(east), untilRuns(west, "local")]);
+    const addresses = cables.map(({ address }) => address);
+    await east.create(CLUSTER_PEERS, "west", { trustRoots: [await west.trustRoot()], accept: accept("vault", "tank") });
+    await west.create(CLUSTER_PEERS, "east", {
+      trustRoots: [await east.trustRoot()],
+      accept: accept("tank", "vault"),
+      addresses,
+    });
+    await write(east, 6);
+    const retention = { target: { last: 2 } };
+    const spec = { peerName: "west", guestNames: ["web"], schedule: "yearly", retention };
+    await east.create(MIRRORS, "all", spec);
+    await firstRunOf(east, 1);
+  });
+  afterEach(async (t) => {
+    assert.ok(!(runsAt(east) && runsAt(west)), "the guest runs at both sites");
+    if ("passed" in t && t.passed) return;
+    // The runner tells it only at the end, and each later test of the story may wait long.
+    console.log("error" in t && t.error);
+    for (const site of [east, west])
+      for (const type of [GUEST_MIRRORS, CLUSTER_PEERS, PROMOTIONS, MIGRATIONS, GUESTS] as const)
+        for (const { metadata, status } of await site.list(type as typeof GUESTS))
+          console.log(
+            site.name,
+            type.kind,
+            metadata.name,
+            JSON.stringify(status, (key, value) => (key === "definition" ? "…" : value)),
+          );
+  });
+  after(() => stack.disposeAsync());
+
+  it("send a guest whole once, under the standby's own vmid, and then differences", async () => {
+    const { sent, vmid } = await status(east);
+    assert.ok(sent?.full && (sent.bytes ?? 0) > 12 * MIB);
+    assert.equal((await west.get(GUESTS, "local"))?.status?.vmid, vmid);
+    assert.notEqual((await untilCopied(east, west)).vmid, vmid);
+    assert.equal(await west.get(GUESTS, "web"), undefined);
+    for (let run = 0; run < 2; run++) {
+      await write(east);
+      const { full, bytes = 0 } = await send(east);
+      assert.ok(!full && bytes > 2 * MIB && bytes < 4 * MIB, `${bytes} bytes`);
+      await untilCopied(east, west);
+    }
+    await send(east);
+  });
+
+  it("go there and back as planned, with all data and only differences", async () => {
+    for (const [from, to] of [
+      [east, west],
+      [west, east],
+      [east, west],
+      [west, east],
+    ] as const) {
+      await write(from);
+      const [before, { epoch = 0 }] = [await digests(from), await status(from)];
+      await promote(to);
+      assert.equal(runsAt(from), undefined);
+      assert.deepEqual(await digests(to), before);
+      assert.equal((await firstRunOf(to, epoch + 1)).sent?.full, false);
+    }
+    assert.deepEqual([await points(east), await points(west)], [[], []]);
+    const runOfCopy = async () =>
+      (
+        await write(east)
+          .then(() => send(east))
+          .then(() => untilCopied(east, west))
+      ).nodes?.map(({ run }) => run);
+    assert.deepEqual(await runOfCopy(), await runOfCopy());
+  });
+
+  it("go on with a difference after a move", async () => {
+    if (runsAt(east)?.name === "n2") await move(east);
+    await replicate(east);
+    await write(east);
+    await send(east);
+    await move(east);
+    await write(east);
+    assert.equal((await send(east)).full, false);
+  });
+
+  it("go on with a difference after a failover to a copy that is older than the standby's", async () => {
+    await replicate(east);
+    const before = await digests(east);
+    for (let run = 0; run < 3; run++) await write(east).then(() => send(east));
+    const lost = await untilRuns(east);
+    await lost.powerOff();
+    const term = leaseTerm((await east.get(LEASES, nodeLeaseName(lost.name))) ?? assert.fail());
+    await east.patch(CLUSTER_NODES, lost.name, { metadata: { annotations: { [HOST_OFF_ANNOTATION]: term } } });
+    await until("the fence", async () => (await east.get(CLUSTER_NODES, lost.name))?.status?.fence?.lastFence);
+    await move(east, { force: { acceptDataAgeSeconds: 3600 } });
+    assert.deepEqual(await digests(east), before);
+    assert.equal((await send(east)).full, false);
+    await until("what the standby had more", async () => (await points(west)).length >= VOLUMES.length);
+    await lost.powerOn();
+    assert.equal((await replicate(east))?.full, false);
+  });
+
+  it("go on with a difference when the standby has lost the host that received", async () => {
+    await send(east);
+    const [first, second] = (await untilCopied(east, west)).nodeNames ?? [];
+    await west.host(first).powerOff();
+    await untilStatus(east, "the other host", ({ peer }) => peer?.nodeName === second);
+    await write(east);
+    assert.equal((await send(east)).full, false);
+    await west.host(first).powerOn();
+    await untilCopied(east, west);
+  });
+
+  it("keep what a lost site wrote as RecoveryPoints, and go back with a difference", async () => {
+    await send(east);
+    await untilCopied(east, west);
+    const [mirrored, { epoch = 0 }, known] = [await digests(east), await status(east), await points(east)];
+    await write(east);
+    const [lost, last] = [await digests(east), await untilRuns(east)];
+    for (const cable of cables) cable.cut();
+    await Promise.all(east.hosts.map((host) => host.powerOff()));
+    await promote(west, { type: "Unplanned", confirmPeerIsOff: "east", acceptDataAgeSeconds: 3600 });
+    assert.deepEqual(await digests(west), mirrored);
+    await write(west);
+    for (const host of east.hosts) await host.powerOn();
+    await untilStatus(east, "it to wait for its peer", ({ conditions }) =>
+      conditions?.some(({ reason }) => reason === "WaitsForPeer"),
+    );
+    assert.equal(runsAt(east), undefined);
+    for (const cable of cables) cable.isCut = false;
+    assert.equal((await firstRunOf(west, epoch + 1)).sent?.full, false);
+    const isNew = ({ node, branch }: (typeof known)[number]) =>
+      node === last.name && !known.some((one) => one.branch === branch);
+    await until("the RecoveryPoints", async () => (await points(east)).filter(isNew).length === VOLUMES.length);
+    const kept = [];
+    for (const { metadata, spec } of await east.list(RECOVERY_POINTS)) {
+      if (!isNew(spec.location)) continue;
+      await east.patch(RECOVERY_POINTS, metadata.name, { spec: { state: "Inspected" } });
+      const path = await until("its disk", async () => (await east.get(RECOVERY_POINTS, metadata.name))?.status?.path);
+      kept.push(await last.sh(`md5sum <${path}`));
+      await east.patch(RECOVERY_POINTS, metadata.name, { spec: { state: "Kept" } });
+    }
+    assert.deepEqual(kept.toSorted(), lost.toSorted());
+    const before = await digests(west);
+    await promote(east);
+    assert.deepEqual(await digests(east), before);
+    assert.equal((await replicate(east))?.full, false);
+  });
+
+  it("refuse a guest, a storage and a size that were not given, with nothing changed", async () => {
+    await send(east);
+    await untilCopied(east, west);
+    const refused = (name: string, why: RegExp) =>
+      untilStatus(
+        east,
+        `${why}`,
+        ({ transfer }) => transfer?.reason === "NotAccepted" && why.test(transfer.message ?? ""),
+        name,
+      );
+    await Promise.all([createGuest(east, "other"), createGuest(east, "big", "4Mi")]);
+    await write(east, 24, "big");
+    const names = async () => (await everything(west)).map(([id]) => id);
+    const before = await names();
+    const spec = { peerName: "west", guestNames: ["other", "big"], schedule: "yearly" };
+    await east.create(MIRRORS, "more", spec);
+    await refused("other", /guestNames/);
+    await refused("big", /than its size/);
+    assert.equal(await west.get(GUEST_MIRRORS, "other"), undefined);
+    assert.deepEqual(await names(), before);
+    const all = await everything(west);
+    await write(east, 8);
+    for (const [change, why] of [
+      [{ storages: [{ from: "other", to: "vault" }] }, /storage/],
+      [{ room: "20Mi" }, /room/],
+    ] as const) {
+      await west.patch(CLUSTER_PEERS, "east", { spec: { accept: { ...accept("tank", "vault"), ...change } } });
+      await until("the new terms", async () =>
+        [await west.get(CLUSTER_PEERS, "east")].some(
+          (one) => one?.status?.observedGeneration === one?.metadata.generation,
+        ),
+      );
+      await setMirror({ runNow: `run-${++serial}` });
+      await refused("web", why);
+      assert.deepEqual(await everything(west), all);
+    }
+    await west.patch(CLUSTER_PEERS, "east", { spec: { accept: { room: null } } });
+    assert.equal((await send(east)).full, false);
+  });
+
+  it("end open connections when a root is revoked, and follow a new authority", async () => {
+    const old = await west.trustRoot();
+    await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [] } });
+    await untilLinked(east, "west", false);
+    await until("the reason", async () =>
+      (await untilLinked(west, "east", false))?.every(({ reason }) => reason === "PeerNotTrusted"),
+    );
+    await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [old] } });
+    await untilLinked(west, "east", true);
+    const fingerprint = new X509Certificate(old).fingerprint256.replaceAll(":", "").toLowerCase();
+    await west.patch(CLUSTERS, "west", { metadata: { annotations: { [RETIRE_AUTHORITY_ANNOTATION]: fingerprint } } });
+    const root = await until("a new authority", async () => [await west.trustRoot()].find((each) => each !== old));
+    await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [old, root] } });
+    await write(east).then(() => send(east));
+    await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [root] } });
+    await write(east).then(() => send(east));
+    await until("Ready", async () => findCondition(await east.get(CLUSTER_PEERS, "west"), "Ready")?.status === "True");
+  });
+
+  it("leave no snapshot on a guest's disks when its mirror has ended", async () => {
+    const host = await untilRuns(east);
+    const vmid = (await status(east)).vmid ?? 0;
+    await east.admin.delete(MIRRORS, { namespace: east.name, name: "all" });
+    await east.admin.delete(GUEST_MIRRORS, { namespace: east.name, name: "web" });
+    await until("the snapshots to go", async () => {
+      const disks = await host.storage.inspect(VOLUMES.map((volume) => ({ vmid, volume })));
+      return disks.every(({ exists, versions }) => exists && !versions.some(({ job }) => job === `${vmid}-mirror`));
+    });
+    await write(east);
+    assert.equal((await replicate(east))?.full, false);
+  });
+});

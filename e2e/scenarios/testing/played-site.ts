@@ -1,0 +1,327 @@
+/**
+ * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace for each site, with whole agents on real storages. Corosync, the watchdog and
+ * the guests' processes are played. The hosts' addresses are on this machine's loopback.
+ */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { NodeCaches } from "../../../agent/caches.ts";
+import type { GuestProcess, Suspects } from "../../../agent/guests/driver.ts";
+import { PlayedDriver } from "../../../agent/guests/testing/played-driver.ts";
+import { NodeAgent } from "../../../agent/node-agent.ts";
+import { guestParts, type HostParts, type NodeParts, type PartsOptions } from "../../../agent/node-parts.ts";
+import type { StorageDriver } from "../../../agent/storage/index.ts";
+import type { StorageHost } from "../../../agent/storage/testing/index.ts";
+import { openStorage } from "../../../agent/storage/testing/open-storage.ts";
+import { underTest } from "../../../agent/storage/testing/under-test.ts";
+import {
+  agentClient,
+  controllersClient,
+  RELEASE_NAMESPACE,
+  startApiWithAccess,
+} from "../../../charts/quorate/testing.ts";
+import { Controllers } from "../../../controllers/controllers.ts";
+import { FakeAgent, FakeRing } from "../../../controllers/membership/testing/index.ts";
+import {
+  CLUSTER_NODES,
+  CLUSTERS,
+  type ClusterNode,
+  findCondition,
+  type Guest,
+  MIRROR_PORT,
+} from "../../../crds/index.ts";
+import {
+  CONFIG_MAPS,
+  EventRecorder,
+  type KubeApi,
+  KubeClient,
+  type KubeObject,
+  type ResourceType,
+} from "../../../kube/index.ts";
+import type { ControlPlane } from "../../../kube/testing/control-plane/index.ts";
+import { waitFor } from "../../../lab/index.ts";
+import { systemClock as clock } from "../../../lib/clock.ts";
+import { processLog } from "../../../lib/log.ts";
+
+const TRANSFER_PORT = 8472;
+/** A Cluster takes no storage below /run. */
+const IN_PLACE = underTest.name === "btrfs" && { path: "/srv/guests" };
+const nothing = async () => undefined;
+
+export function until<T>(what: string, holds: () => Promise<T>): Promise<T> {
+  return waitFor(holds, 120_000, what, { intervalMs: 250 });
+}
+
+class PlayedMachines extends PlayedDriver {
+  override readonly name = "QEMU";
+  readonly #namespace: string;
+
+  constructor(namespace: string) {
+    super();
+    this.#namespace = namespace;
+  }
+
+  override async suspects(guests: readonly Guest[], _: string, node: string): Promise<Suspects> {
+    const ours = guests.filter(({ metadata, status }) => status?.nodeName === node || this.started.has(metadata.name));
+    return { ask: ours.map(({ metadata }) => this.#processOf(metadata.name)), nameless: [] };
+  }
+
+  override async running(): Promise<GuestProcess[]> {
+    return [...this.started].map((name) => this.#processOf(name));
+  }
+
+  #processOf(name: string): GuestProcess {
+    return { namespace: this.#namespace, name, driver: "QEMU", unit: `played-${name}.service` };
+  }
+}
+
+/** A Cluster takes no loopback network, so its agents are shown other addresses than it has. */
+class LoopbackCaches extends NodeCaches {
+  prefix = "";
+
+  override node(name: string): ClusterNode | undefined {
+    const node = super.node(name);
+    return node && JSON.parse(JSON.stringify(node).replaceAll("10.6.0.", this.prefix));
+  }
+}
+
+export class PlayedHost {
+  readonly name: string;
+  readonly machine: StorageHost;
+  readonly storage: StorageDriver;
+  readonly address: string;
+  readonly guests: PlayedMachines;
+  readonly #site: PlayedSite;
+  #boots = 0;
+  #agent: { readonly end: AbortController; readonly done: Promise<void> } | undefined;
+
+  constructor(site: PlayedSite, id: number, machine: StorageHost) {
+    this.#site = site;
+    this.name = `n${id}`;
+    this.address = `${site.prefix}${id}`;
+    this.machine = machine;
+    this.guests = new PlayedMachines(site.name);
+    this.storage = openStorage(machine.host, underTest.storage);
+  }
+
+  get isOn(): boolean {
+    return this.#agent !== undefined;
+  }
+
+  async powerOn(): Promise<void> {
+    const namespace = this.#site.name;
+    const bootId = `boot-${++this.#boots}`;
+    const options = {
+      ...({ node: this.name, namespace, clock, mode: "SystemdUnit", accelerator: "TCG" } as const),
+      host: { ...this.machine.host, bootId: async () => bootId },
+      client: await agentClient(this.#site.plane, namespace, this.name),
+      log: this.#site.log.child({ node: this.name }),
+      release: { folder: "/nowhere", version: "test", node: "node", script: "main.js" },
+    };
+    const end = new AbortController();
+    this.#agent = { end, done: new NodeAgent(options, (given) => this.#parts(given)).run(end.signal) };
+    await until(`${this.name} to receive`, async () => {
+      const socket = connect({ host: this.address, port: TRANSFER_PORT });
+      return once(socket, "connect").then(() => socket.destroy());
+    });
+  }
+
+  async powerOff(): Promise<void> {
+    const agent = this.#agent;
+    this.#agent = undefined;
+    agent?.end.abort();
+    await agent?.done;
+    this.guests.started.clear();
+  }
+
+  async sh(line: string): Promise<string> {
+    return (await this.machine.host.run("sh", ["-ec", line], { timeoutMs: 120_000 })).stdout.trim();
+  }
+
+  #parts(options: PartsOptions): NodeParts {
+    const { client, log, node, onChange } = options;
+    const caches = Object.assign(new LoopbackCaches(options, onChange), { prefix: this.#site.prefix });
+    const idOf = (name: string) => caches.node(name)?.status?.nodeId ?? 0;
+    const members = () => this.#site.hosts.filter(({ isOn }) => isOn).map(({ name }) => idOf(name));
+    const ring = () => ({ ringId: `1.${members().join("")}`, quorate: true, nodeId: idOf(node) });
+    const idle = { look: nothing, follow: nothing, close: () => {} };
+    const host = {
+      caches,
+      events: new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log }),
+      corosync: {
+        ...{ start: () => {}, stop: nothing, quorate: () => true },
+        membership: () => JSON.stringify({ ...ring(), members: members() }),
+        get quorum() {
+          return { state: "Running", ...ring(), members: members().map((nodeId) => ({ nodeId })) };
+        },
+      },
+      keeper: { ...idle, keep: nothing, disarm: nothing, renewing: (renew: () => Promise<boolean>) => renew() },
+      shutdown: { ...idle, keepUnit: nothing, view: () => ({}) },
+      ...{ reset: { read: nothing }, qdevice: idle, membership: idle, fencing: idle, prechecks: idle },
+      report: { write: nothing, lrmIs: () => {} },
+    };
+    const { consoles: _, ...guests } = guestParts(
+      { ...options, guestDrivers: [this.guests] },
+      host as unknown as HostParts,
+    );
+    // These look at the real machine.
+    const blind = { machines: idle, media: idle, sleep: idle, health: { check: nothing }, load: { measure: nothing } };
+    return { ...host, ...guests, ...blind } as unknown as NodeParts;
+  }
+}
+
+/** The API server and the controllers of all sites. */
+export async function startManagement(stack: AsyncDisposableStack): Promise<ControlPlane> {
+  const plane = stack.adopt(await startApiWithAccess(), (each) => each.stop());
+  const options = { clock, log: processLog("test"), identity: "test", releaseNamespace: RELEASE_NAMESPACE };
+  const controllers = new Controllers({ ...options, client: await controllersClient(plane) });
+  await controllers.start();
+  const end = new AbortController();
+  const leads = controllers.lead({ identity: "test", incarnation: "1", mayAct: () => true, signal: end.signal });
+  stack.defer(async () => {
+    end.abort();
+    await leads.finally(() => controllers.stop());
+  });
+  return plane;
+}
+
+export class PlayedSite implements AsyncDisposable {
+  readonly name: string;
+  readonly plane: ControlPlane;
+  readonly admin: KubeClient;
+  readonly prefix: string;
+  readonly log: ReturnType<typeof processLog>;
+  readonly hosts: PlayedHost[] = [];
+  readonly #reporters: FakeAgent[] = [];
+
+  private constructor(name: string, number: number, plane: ControlPlane) {
+    this.name = name;
+    this.plane = plane;
+    this.admin = KubeClient.fromKubeconfig(plane.kubeconfig);
+    this.prefix = `127.${100 + (process.pid % 100)}.${number}.`;
+    this.log = processLog("test").child({ site: name });
+  }
+
+  /** @param storage the name of its one storage */
+  static async start(plane: ControlPlane, name: string, number: number, storage: string): Promise<PlayedSite> {
+    const site = new PlayedSite(name, number, plane);
+    for (const id of [1, 2]) site.hosts.push(new PlayedHost(site, id, await underTest.start(768 * 2 ** 20)));
+    await site.plane.kubectl(["create", "namespace", name]);
+    const spec = {
+      links: [{ network: "10.6.0.0/24" }],
+      storages: [{ ...underTest.storage, ...IN_PLACE, name: storage }],
+    };
+    await site.create(CLUSTERS, name, spec);
+    for (const host of site.hosts) await site.create(CLUSTER_NODES, host.name, {});
+    await site.#form();
+    for (const host of site.hosts) {
+      // Where the storage's daemon has its socket, /var/lib must stay.
+      await host.sh("mkdir -p /var/lib/quorate; mount -t tmpfs tmpfs /var/lib/quorate");
+      if (IN_PLACE) await host.sh(`mount -t tmpfs tmpfs /srv; mount -m --bind /run/pool/guests ${IN_PLACE.path}`);
+      const agent = { transferEndpoint: { address: host.address, port: TRANSFER_PORT } };
+      await site.patch(CLUSTER_NODES, host.name, { status: { agent } });
+      await host.powerOn();
+    }
+    return site;
+  }
+
+  host(name: string | undefined): PlayedHost {
+    const host = this.hosts.find((each) => each.name === name);
+    if (host === undefined) throw new Error(`site ${this.name} has no host ${name}`);
+    return host;
+  }
+
+  async create<T extends KubeObject>(type: ResourceType<T>, name: string, spec: object): Promise<void> {
+    await this.admin.create(type, { metadata: { namespace: this.name, name }, spec } as never);
+  }
+
+  async patch(type: ResourceType, name: string, change: object): Promise<void> {
+    const how = { fieldManager: "test", ...("status" in change && { subresource: "status" as const }) };
+    await this.admin.mergePatch(type, { namespace: this.name, name }, change, how);
+  }
+
+  get<T extends KubeObject>(type: ResourceType<T>, name: string): Promise<T | undefined> {
+    return this.admin.get(type, { namespace: this.name, name });
+  }
+
+  async list<T extends KubeObject>(type: ResourceType<T>): Promise<T[]> {
+    return [...(await this.admin.list(type, { namespace: this.name })).items];
+  }
+
+  async trustRoot(): Promise<string> {
+    return (
+      (await until("the authority", async () => (await this.get(CONFIG_MAPS, "quorate-ca"))?.data?.["ca.crt"])) ?? ""
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.allSettled(this.hosts.map((host) => host.powerOff()));
+    await Promise.allSettled(this.#reporters.map((reporter) => reporter.stop()));
+    for (const { machine } of this.hosts) await machine[Symbol.asyncDispose]();
+  }
+
+  /** The played part of each agent forms the cluster. Afterwards it only reports its ClusterNode, and leaves the Lease to the real part. */
+  async #form(): Promise<void> {
+    const ring = new FakeRing();
+    let isFormed = false;
+    const slow = { ...clock, sleep: (ms: number, signal?: AbortSignal) => clock.sleep(isFormed ? 3_000 : ms, signal) };
+    for (const [i, { name: node }] of this.hosts.entries()) {
+      const own = await agentClient(this.plane, this.name, node);
+      const client = {
+        // It takes the corosync key from the controllers' Secret.
+        get: this.admin.get.bind(this.admin),
+        ...{ list: own.list.bind(own), create: own.create.bind(own), applyStatus: own.applyStatus.bind(own) },
+        replace: async (...words: Parameters<KubeApi["replace"]>) => (isFormed ? words[1] : own.replace(...words)),
+      } as KubeApi;
+      const addresses = [`10.6.0.${i + 1}/24`];
+      this.#reporters.push(new FakeAgent({ client, ring, namespace: this.name, node, addresses, clock: slow }));
+    }
+    await until(
+      `cluster ${this.name}`,
+      async () => findCondition(await this.get(CLUSTERS, this.name), "Ready")?.status === "True",
+    );
+    isFormed = true;
+  }
+}
+
+/** The way to one host's port for peers, as behind NAT. It can be cut. */
+export class Cable implements Disposable {
+  isCut = false;
+  readonly #open = new Set<Socket>();
+  readonly #server = createServer();
+
+  static async to({ address }: PlayedHost): Promise<Cable> {
+    const cable = new Cable();
+    cable.#server.on("connection", (near) => {
+      if (cable.isCut) return void near.destroy();
+      const far = connect({ host: address, port: MIRROR_PORT });
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        cable.#open.add(from);
+        from.on("error", () => {}).on("close", () => cable.#open.delete(from) && to.destroy());
+        from.setNoDelay().pipe(to);
+      }
+    });
+    await once(cable.#server.listen(0, "127.0.0.1"), "listening");
+    return cable;
+  }
+
+  get address(): string {
+    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  get connections(): number {
+    return this.#open.size / 2;
+  }
+
+  cut(): void {
+    this.isCut = true;
+    for (const socket of this.#open) socket.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.cut();
+    this.#server.close();
+  }
+}
