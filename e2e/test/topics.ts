@@ -19,6 +19,8 @@ export const STORY = "e2e/scenarios/failover.lab.test.ts";
 const labs = (...names: string[]): string[] => names.map((name) => `e2e/scenarios/${name}.lab.test.ts`);
 const replication = (...names: string[]): string[] => names.map((name) => `agent/replication/${name}.host.test.ts`);
 
+const MIRROR_DATA = "agent/mirrors/receiver.host.test.ts";
+
 /** ZFS in the kernel runs in emulated machines, so each of its two volume formats takes several topics. */
 function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
   const on = `on ZFS in the kernel, with ${storage === "zfs" ? "files" : "zvols"}`;
@@ -28,6 +30,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
     [`${storage}-cases`]: { about: `corner cases of replication ${on}`, only: replication("cases"), env },
     [`${storage}-copies`]: { about: `copies on several nodes ${on}`, only: replication("copies"), env },
     [`${storage}-killed`]: { about: `killed transfers ${on}`, only: replication("killed"), env },
+    [`${storage}-mirrors`]: { about: `the data path of mirrors ${on}`, only: [MIRROR_DATA], env },
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
       only: replication("kernel-zfs"),
@@ -182,6 +185,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "backups-btrfs": {
     about: "random histories of backups on btrfs",
     only: ["agent/backups/histories.host.test.ts"],
+    env: { QUORATE_STORAGE: "btrfs" },
+  },
+  mirrors: { about: "two sites without a lab, on ZFS", only: ["e2e/scenarios/mirrors.api.test.ts", MIRROR_DATA] },
+  "mirrors-btrfs": {
+    about: "two sites without a lab, on btrfs",
+    only: ["e2e/scenarios/mirrors.api.test.ts", MIRROR_DATA],
     env: { QUORATE_STORAGE: "btrfs" },
   },
   snapshots: {
