@@ -1,6 +1,8 @@
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import {
+  ADOPT_ANNOTATION,
+  awaitsImport,
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
@@ -85,12 +87,19 @@ export async function ask(client: Api, namespace: string, name: string, action: 
   if (isNew) await client.mergePatch(HA_RESOURCES, key, { spec: { state } }, BY_PLUGIN);
   const { runStrategy, isRequest }: GuestChange =
     guest === undefined ? {} : changeOf(guest, resource !== undefined, action);
+  const consent = action !== "Stop" && guest !== undefined ? missingConsent(guest, namespace) : "";
   if (runStrategy !== undefined || isRequest) {
     const request = isRequest && { metadata: { annotations: { [REQUEST_ANNOTATION]: `${action}/${randomUUID()}` } } };
     await client.mergePatch(GUESTS, key, { ...request, ...(runStrategy && { spec: { runStrategy } }) }, BY_PLUGIN);
-  } else if (!isNew) return `${name}: is to be ${WORDS[action]} already`;
+  } else if (!isNew) return `${name}: is to be ${WORDS[action]} already${consent}`;
   const strategy = runStrategy === undefined ? "" : `, and its spec.runStrategy is ${runStrategy}`;
-  return `${name}: is to be ${WORDS[action]}${strategy}; see kubectl quorate why ${name} -n ${namespace}`;
+  return `${name}: is to be ${WORDS[action]}${strategy}; see kubectl quorate why ${name} -n ${namespace}${consent}`;
+}
+
+function missingConsent(guest: Guest, namespace: string): string {
+  const { name, uid, annotations } = guest.metadata;
+  if (!awaitsImport(guest) || annotations?.[ADOPT_ANNOTATION] === uid) return "";
+  return `. It is imported, and waits until you confirm that it is off in its old place: kubectl quorate adopt ${name} -n ${namespace}`;
 }
 
 function refuseImpossible(name: string, namespace: string, action: Action, guest?: Guest, resource?: HAResource): void {
