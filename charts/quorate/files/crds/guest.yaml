@@ -1675,7 +1675,7 @@ spec:
                         whose target has the name of a volume gets that volume. Driver Libvirt only. Default: one is made from the other fields.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
-                          message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                          message: not a file name; put the XML into /var/lib/quorate/images on the nodes, and write its name, such as ledger.xml
                     nodeNames:
                       type: array
                       minItems: 1
