@@ -62,7 +62,9 @@ export async function adoptGuest(client: Api, namespace: string, name: string, a
   if (said?.reason !== "NotAdopted" && !(asNew && said?.reason === "PlaceUnclear"))
     throw new QuorateError(
       "NothingToAdopt",
-      `Guest "${name}" waits for something else: ${said?.message ?? "nothing is said yet"}`,
+      said === undefined
+        ? `Guest "${name}" has no status yet; try again, and check that the controllers run: kubectl quorate status -n ${namespace}`
+        : `Guest "${name}" waits for something else: ${said.message}`,
     );
   const decided = asNew ? beginAnew(uid) : uid;
   await client.mergePatch(
