@@ -917,7 +917,7 @@ spec:
                               description: 'As spec.container.config. Default: the template''s.'
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
-                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                                  message: not the name of a file; put the lines into a file in /var/lib/quorate/images of each host, and write its name, such as gpu.conf
                         readinessProbe:
                           title: OverrideReadinessProbe
                           type: object

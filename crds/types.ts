@@ -3084,7 +3084,8 @@ export interface GuestNetworkData {
 export interface GuestContainer {
   /**
    * Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is
-   * unpacked into the new root volume, and not read again. Default: none, for a guest with a source.
+   * unpacked into the new root volume, and not read again. Default: none. Then the root comes from spec.source or from
+   * adopted disks, or is empty and does not start.
    */
   image?: string;
   /**
@@ -4100,7 +4101,8 @@ export interface TemplateNetworkData {
 export interface TemplateContainer {
   /**
    * Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is
-   * unpacked into the new root volume, and not read again. Default: none, for a guest with a source.
+   * unpacked into the new root volume, and not read again. Default: none. Then the root comes from spec.source or from
+   * adopted disks, or is empty and does not start.
    */
   image?: string;
   /**

@@ -930,7 +930,9 @@ spec:
                               description: 'As spec.container.config. Default: the template''s.'
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
-                                  message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                                  message: >-
+                                    not the name of a file; put the lines into a file in /var/lib/quorate/images of each host, and write its name,
+                                    such as gpu.conf
                         readinessProbe:
                           title: OverrideReadinessProbe
                           type: object
@@ -1710,7 +1712,8 @@ spec:
                       maxLength: 128
                       description: >-
                         Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is unpacked
-                        into the new root volume, and not read again. Default: none, for a guest with a source.
+                        into the new root volume, and not read again. Default: none. Then the root comes from spec.source or from adopted disks, or is
+                        empty and does not start.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of an image; write a name such as debian-13, not a path
@@ -1962,7 +1965,9 @@ spec:
                         devices. It is read last. Default: none.
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
-                          message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                          message: >-
+                            not the name of a file; put the lines into a file in /var/lib/quorate/images of each host, and write its name, such as
+                            gpu.conf
                 service:
                   title: GuestService
                   type: object

@@ -473,7 +473,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 128
-                      description: 'Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is unpacked into the new root volume, and not read again. Default: none, for a guest with a source.'
+                      description: 'Name of a GuestImage, or else of a file in the image folder of the host: a root file system as a tar archive. It is unpacked into the new root volume, and not read again. Default: none. Then the root comes from spec.source or from adopted disks, or is empty and does not start.'
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                           message: not the name of an image; write a name such as debian-13, not a path
@@ -675,7 +675,7 @@ spec:
                       description: 'Name of a file in the image folder of the host (/var/lib/quorate/images), never a path. Further configuration of LXC, such as devices. It is read last. Default: none.'
                       x-kubernetes-validations:
                         - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
-                          message: not the name of a file in the image folder; write a name such as debian-12, not a path
+                          message: not the name of a file; put the lines into a file in /var/lib/quorate/images of each host, and write its name, such as gpu.conf
                 readinessProbe:
                   title: TemplateReadinessProbe
                   type: object
