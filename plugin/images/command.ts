@@ -14,7 +14,7 @@ export function addImages(top: Command): void {
     .helpCommand(false)
     .command("upload")
     .description("create a GuestImage from a file, and send it to the nodes that lack it")
-    .argument("<file>", "qcow2, raw, vmdk, vhdx or ISO, also compressed with xz, gzip or zstd")
+    .argument("<file>", "qcow2, raw, vmdk, vhdx, ISO or tar, also compressed with xz, gzip or zstd")
     .option("--name <name>", "name of the GuestImage [that of the file, without its endings]", objectName)
     .option("--node <name>", "send it only to this node; may be repeated [all nodes]", objectNames)
     .action(
