@@ -21,7 +21,9 @@ async function sh(host: Host, line: string): Promise<string> {
 /** @returns the path of the archive. Only root can read it */
 export async function makeArchive(host: Host): Promise<string> {
   const tar = "tar --numeric-owner --acls --xattrs -cf ../root.tar .";
-  await sh(host, `mkdir -m 0700 /run/images; mkdir /run/images/tree; cd /run/images/tree; ${TREE}; ${tar}`);
+  // The tmpfs of the machines' kernel has no attributes of users.
+  const onDisk = underTest.isKernelZfs ? "mount --bind $(mktemp -d -p /srv) /run/images" : "true";
+  await sh(host, `mkdir -m 0700 /run/images; ${onDisk}; mkdir /run/images/tree; cd /run/images/tree; ${TREE}; ${tar}`);
   return "/run/images/root.tar";
 }
 
