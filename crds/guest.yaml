@@ -131,7 +131,7 @@ spec:
                     has(self.volumes) || has(self.readinessProbe) || self.resources.cpu != 1 || self.resources.memory != '512Mi')
                   fieldPath: .template
                   message: >-
-                    a new guest gets resources, volumes, machine and readinessProbe from its template; move them into template.overrides. A guest that
+                    a new guest gets resources, volumes, machine, container and readinessProbe from its template; move them into template.overrides. A guest that
                     exists cannot be given a template
                 - rule: >-
                     [has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1 ||
