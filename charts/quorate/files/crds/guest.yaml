@@ -132,8 +132,8 @@ spec:
                     has(self.volumes) || has(self.readinessProbe) || self.resources.cpu != 1 || self.resources.memory != '512Mi')
                   fieldPath: .template
                   message: >-
-                    a new guest gets resources, volumes, machine and readinessProbe from its template; move them into template.overrides. A guest that
-                    exists cannot be given a template
+                    a new guest gets resources, volumes, machine, container and readinessProbe from its template; move them into template.overrides. A
+                    guest that exists cannot be given a template
                 - rule: >-
                     [has(self.machine), has(self.container), has(self.service)].filter(given, given).size() == 1 || (has(self.template) &&
                     !has(self.template.takenSpec))
