@@ -33,7 +33,7 @@ type Api = Pick<KubeApi, "get" | "create">;
 
 /**
  * Creates a Migration; undefined when the guest is on the target already.
- * @throws QuorateError GuestNotFound, ClusterNodeNotFound
+ * @throws QuorateError GuestNotFound, ClusterNodeNotFound, LiveUnavailable
  */
 export async function createMigration(client: Api, request: MigrateRequest): Promise<Migration | undefined> {
   const { namespace, guest, target, relocate, live, bandwidth, maxDowntimeMs, acceptDataAgeMs } = request;
@@ -44,6 +44,11 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
   if (found === undefined) throw notFound("Guest", "guests", guest, namespace);
   if (node === undefined) throw notFound("ClusterNode", "clusternodes", target, namespace);
   if (found.status?.nodeName === target) return undefined;
+  if (live === true && found.spec.machine === undefined)
+    throw new QuorateError(
+      "LiveUnavailable",
+      `Guest "${guest}" is no machine, and only machines move while they run; use --relocate to stop, move and start it`,
+    );
   const name = `${guest}-${randomBytes(4).toString("hex")}`;
   // The API server fills in the rest.
   const spec = {
