@@ -12,9 +12,8 @@ export const onKernelZfs = {
 };
 
 /** The machine borrows the QEMU that it runs in. Systemd needs its bus to show that it can confine. */
-const PACK_QEMU = `programs="/usr/bin/qemu-system-x86_64 /usr/bin/swtpm"
-  tar -chf "$1/qemu.tar" $programs /usr/lib/*/qemu/accel-tcg-x86_64.so /usr/share/seabios /usr/share/qemu/*.bin \
-  /usr/share/qemu/keymaps /usr/share/qemu/firmware /usr/share/OVMF $(ldd $programs | grep -o '\\s/[^ ]*lib/[^ ]*' | sed -E 's,\\s(/usr)?,/usr,' | sort -u)
+const PACK_QEMU = `tar -chf "$1/qemu.tar" /usr/bin/qemu-system-x86_64 /usr/lib/*/qemu/accel-tcg-x86_64.so /usr/share/seabios /usr/share/qemu/*.bin \
+  /usr/share/qemu/keymaps $(ldd /usr/bin/qemu-system-x86_64 | grep -o '/lib/[^ ]*' | sed s,^,/usr,)
   cd "$1"; apt-get download dbus dbus-bin dbus-daemon dbus-session-bus-common dbus-system-bus-common libdbus-1-3 libexpat1`;
 const PLAY = `dpkg -i ${SECOND_DISK}/*.deb; systemctl daemon-reload; systemctl start dbus
   tar -xf ${SECOND_DISK}/qemu.tar -C / --skip-old-files; ip link set lo up

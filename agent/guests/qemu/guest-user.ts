@@ -1,6 +1,7 @@
 import { dirname } from "node:path";
 import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
+import { sideBySide } from "../../side-by-side.ts";
 import type { GuestKey } from "../driver.ts";
 import { guestId, invalid } from "../names.ts";
 
@@ -92,9 +93,11 @@ export class GuestUsers {
         await this.#giveFiles(user, [node]);
         nodes.set(device, node);
       }
-      for (const path of [...opens.disks, ...nodes.values()])
-        if (!(await this.#canOpen(prefix, "write", path))) throw closed("write", path);
-      for (const path of opens.reads) if (!(await this.#canOpen(prefix, "read", path))) throw closed("read", path);
+      const writes = [...opens.disks, ...nodes.values()].map((path) => ["write", path] as const);
+      const probes = [...writes, ...opens.reads.map((path) => ["read", path] as const)];
+      const areOpen = await sideBySide(probes, ([how, path]) => this.#canOpen(prefix, how, path));
+      const refused = probes.find((_, i) => !areOpen[i]);
+      if (refused !== undefined) throw closed(refused[0], refused[1]);
       return { user, prefix, ...(nodes.size === 0 ? {} : { nodes }) };
     } catch (error) {
       return { prefix: [], problem: classify(error).message.slice(0, 300) };

@@ -2,6 +2,7 @@
 import type { Guest } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import { type Carried, type Disk, diskAt, guestId } from "../../guests/index.ts";
+import { sideBySide } from "../../side-by-side.ts";
 import type { ActiveVolume, Stamp, VolumeRef, VolumeState } from "../../storage/index.ts";
 import { beginsEmpty, incomingOf, type LiveParts, type Setup, storageOf } from "./parts.ts";
 
@@ -38,18 +39,17 @@ export class ArrivingDisks {
       }
       return storage.activate(ref, uid);
     };
-    const disks: Disk[] = [];
-    for (const ref of volumes) disks.push(await diskAt(parts.host, ref.volume, await open(ref)));
+    const disks = await sideBySide(volumes, async (ref) => diskAt(parts.host, ref.volume, await open(ref)));
     return { disks, local };
   }
 
   /** They become this node's own, with all that was written to them. @param stampOf is given the copy */
   keep(stampOf: (copy: VolumeState) => Stamp | undefined): Promise<void> {
     return this.#settle(async ({ copied }) => {
-      for (const ref of copied) {
+      await sideBySide(copied, async (ref) => {
         const [copy] = await storageOf(this.#parts, ref).inspect([ref]);
         await incomingOf(this.#parts, ref).keep(ref, copy && stampOf(copy));
-      }
+      });
     });
   }
 

@@ -5,7 +5,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { after, afterEach, before, describe, test } from "node:test";
-import { systemClock as clock } from "../../../lib/clock.ts";
+import { systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 import { Seeds } from "../../cloud-init/index.ts";
 import { activateVolumes, Guests, guestDefinition, MachineSupport, macAddressOf } from "../../guests/index.ts";
@@ -24,12 +24,23 @@ import { HostMechanics } from "./index.ts";
 const FOLDER = "/run/quorate/guests/lab.web1";
 const WITHIN_MS = 180_000;
 const never = new AbortController().signal;
+/** lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. Its one processor is emulated, and must be spared. */
+const IS_NESTED = process.env.QUORATE_STORAGE === "zvol";
+/** Everything takes ten times as long there, so the limits of time must too. */
+const SLOWER = IS_NESTED ? 10 : 1;
+const clock = {
+  elapsedMs: () => systemClock.elapsedMs() / SLOWER,
+  wallMs: () => systemClock.wallMs(),
+  sleep: (ms, signal?) => systemClock.sleep(ms * SLOWER, signal),
+};
 
-// Prints "@". Then for n = 1, 2, ...: writes n to the n-th 4 KiB of both disks, and waits for the timer after every eighth.
+// Prints "@". Then for n = 1, 2, ...: writes n to the n-th 4 KiB of both disks, and waits for the timer after every eighth, or 40 times after each.
+const REST = IS_NESTED ? `${"f4".repeat(40)}ebb1` : "f60600800775d4f4ebd1";
 const WRITER = bootSector(
   `${[
     "31c08ed88ed0bc007cfb baf803b040ee 66c706008000000000",
-    "66ff060080 66a10080 66c1e003 66a3887c b280b80043be807ccd13 b281b80043be807ccd13 f60600800775d4f4ebd1",
+    "66ff060080 66a10080 66c1e003 66a3887c b280b80043be807ccd13 b281b80043be807ccd13",
+    REST,
   ]
     .join("")
     .replaceAll(" ", "")
@@ -50,8 +61,7 @@ const STORAGES = {
     skip: false,
   },
 };
-/** lab/machines/zvol-live.lab.test.ts runs this file in a machine that has a pool for each node. */
-const KINDS = process.env.QUORATE_STORAGE === "zvol" ? ["zvols"] : ["btrfs", "zfs-fuse"];
+const KINDS = IS_NESTED ? ["zvols"] : ["btrfs", "zfs-fuse"];
 
 /** With a bridge br0. */
 function btrfsHost() {
@@ -92,7 +102,7 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   const storages = new Storages({ host, node, cluster: () => cluster });
   const storage = (name) => storages.of(name);
   const machines = new MachineSupport({ host, accelerator: "TCG" });
-  const drivers = new Guests({ host, storage, support: machines, translationBufferMiB: 32, onEvent: () => {} });
+  const drivers = new Guests({ host, clock, storage, support: machines, translationBufferMiB: 32, onEvent: () => {} });
   const receive = drivers.live.receive.bind(drivers.live);
   drivers.live.receive = (running, local, options) => {
     self.arriving = options.disks;
@@ -235,7 +245,11 @@ for (const kind of KINDS)
 
     async function writesOn(node) {
       const from = await counter(node);
-      await until("more records", async () => (await counter(node)) > from + 20, WITHIN_MS);
+      const hasGoneOn = async () => {
+        if (IS_NESTED) await systemClock.sleep(2_000);
+        return (await counter(node)) > from + (IS_NESTED ? 2 : 20);
+      };
+      await until("more records", hasGoneOn, WITHIN_MS);
     }
 
     /** The last record before the first gap, on each disk. */
@@ -295,7 +309,7 @@ for (const kind of KINDS)
       if (compares) await assertEqualDisks(from, to);
       await from.mechanics.ask({ op: "handOver", move }, {}, never);
       await from.mechanics.leave(move);
-      if (!compares) t.diagnostic(`downtime ${to.resumedAt - pausedAt} ms`);
+      if (!compares && !IS_NESTED) t.diagnostic(`downtime ${to.resumedAt - pausedAt} ms`);
       assert.deepEqual([await stateOn(from), await stateOn(to)], ["Stopped", "Running"]);
       return move;
     }
@@ -308,7 +322,8 @@ for (const kind of KINDS)
       const networks = kind === "btrfs" ? [{ name: "lan", bridge: "br0" }] : [];
       const seed = Buffer.alloc(1_474_560, "seed");
       const media = { cds: { cd: `${share}/cd.iso` }, seed: await n1.media.seeds.put("web1", seed) };
-      await start({ networks, cloudInit: {}, tpm: "Enabled", cdDrives: [{ name: "cd", image: "cd" }] }, { media });
+      const tpm = IS_NESTED ? "Disabled" : "Enabled";
+      await start({ networks, cloudInit: {}, tpm, cdDrives: [{ name: "cd", image: "cd" }] }, { media });
       guest.spec.resources = { cpu: 2, memory: "64Mi" };
 
       const [needs, offer] = [await n1.mechanics.needs(guest), await n2.mechanics.offer(guest)];
@@ -322,10 +337,7 @@ for (const kind of KINDS)
 
       const phases = new Set();
       const { run } = await migrate(t, n1, n2, { compares: true, onProgress: ({ phase }) => phases.add(phase) });
-      assert.deepEqual(
-        [[...phases].filter((phase) => phase !== "Memory"), kindsOf(n1.lastRun)],
-        [["Disks", "Switchover"], ["full"]],
-      );
+      assert.deepEqual([[...phases], kindsOf(n1.lastRun)], [["Disks", "Memory", "Switchover"], ["full"]]);
       await assertUnharmed(n2);
       assert.deepEqual(await n2.media.seeds.read("web1"), seed);
       assert.deepEqual((await n2.drivers.reconcile(definition())).pendingChanges, [

@@ -138,8 +138,13 @@ export class Sender {
       const states = await inspectVolumes(this.copied, (ref) => storageOf(this.#parts, ref));
       return states.map(({ versions }) => versions.findLast(({ job }) => job !== undefined)?.id);
     };
-    const [before, lacking] = await Promise.all([newest(), this.#bytesWithoutCopy()]);
-    const expected = this.#bytes.run + lacking;
+    const before = await newest();
+    let expected = this.#bytes.run;
+    // The run does not wait for an estimate, and reports a target that fails.
+    this.#bytesWithoutCopy().then(
+      (lacking) => (expected += lacking),
+      () => {},
+    );
     const onBytes = (bytes: number) => {
       this.#bytes.run += bytes;
       this.#tell("Disks", Math.max(0, expected - this.#bytes.run) + memoryBytes);

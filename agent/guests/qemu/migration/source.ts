@@ -77,7 +77,11 @@ export class MigrationSource implements Disposable {
     await qmp.enable("events", "pause-before-switchover", "auto-converge");
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
-    await this.#through(relay, "memory", (socket) => qmp.run("migrate", { uri: `unix:${socket}` }));
+    await this.#through(relay, "memory", (socket) => {
+      // A small memory may be sent before the first look.
+      options.onProgress("Memory", memoryBytes);
+      return qmp.run("migrate", { uri: `unix:${socket}` });
+    });
     await qmp.until(async () => {
       const { status, ram } = await this.#migration();
       if (status === "pre-switchover") return true;
