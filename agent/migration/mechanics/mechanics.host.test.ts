@@ -356,6 +356,9 @@ for (const kind of KINDS)
       for (const node of [n1, n2]) assert.deepEqual(await node.storage("tank").branches.list(), []);
     });
 
+    // Each case takes ten minutes there.
+    if (IS_NESTED) return;
+
     test("a move that is given up leaves the guest unharmed, and nothing else resumes it", async (t) => {
       await start();
       const cancel = new AbortController();
