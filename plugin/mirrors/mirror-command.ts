@@ -9,8 +9,8 @@ import {
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { findCluster } from "../cluster-view.ts";
-import { clock, type Format, formatOption, print, show, withConnection } from "../command-line.ts";
+import { findCluster, listIfServed } from "../cluster-view.ts";
+import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "../command-line.ts";
 import { type Connection, durationOf, objectName } from "../connection.ts";
 import { notFound, usageError } from "../failures.ts";
 import { mirrorReports, readMirroring } from "../mirror-reports.ts";
@@ -43,13 +43,7 @@ export function addMirrors(top: Command): void {
     .command("list", { isDefault: true })
     .description("the mirrored guests, with the role of this site and the age of the copy")
     .addOption(formatOption())
-    .action(
-      withConnection(async ({ client, namespace }, format: Format) => {
-        await findCluster(client, namespace);
-        const mirrors = mirrorReports(await readMirroring(client, namespace));
-        show(format, { mirrors }, (nowMs, look) => `${mirrorTable(mirrors, nowMs, look) || "no mirrors"}\n`);
-      }),
-    );
+    .action(withConnection(list));
   mirror
     .command("create")
     .description("mirror guests to a peer, and follow the first run")
@@ -84,6 +78,17 @@ export function addMirrors(top: Command): void {
     .action(withConnection(confirmPrimary));
 }
 
+async function list({ client, namespace }: Connection, format: Format): Promise<void> {
+  await findCluster(client, namespace);
+  const mirrors = mirrorReports(await readMirroring(client, namespace));
+  show(format, { mirrors }, (nowMs, look) => `${mirrorTable(mirrors, nowMs, look) || "no mirrored guests"}\n`);
+  for (const mirror of await listIfServed(client, MIRRORS, namespace)) {
+    const { name } = mirror.metadata;
+    const why = findCondition(mirror, "Ready")?.message ?? "no controller has looked at it yet";
+    if (!mirrors.some(({ mirrorName }) => mirrorName === name)) tellProblem(`Mirror ${name} has no guests: ${why}`);
+  }
+}
+
 function labelsOf(text: string): Record<string, string> {
   const pairs = text.split(",").map((pair) => /^([^=!]+)=([^=]*)$/.exec(pair)?.slice(1));
   if (pairs.every((pair) => pair !== undefined)) return Object.fromEntries(pairs);
@@ -95,12 +100,20 @@ async function create(at: Connection, name: string, guests: readonly string[], f
   const { selector, all, schedule, interval, bandwidth, keep } = flags;
   if ([guests.length > 0, selector, all].filter(Boolean).length !== 1)
     throw usageError("after the name of the Mirror, name the Guests, or choose them with -l or with --all");
-  const peers = (await client.list(CLUSTER_PEERS, { namespace })).items.map(({ metadata }) => metadata.name);
+  const { items } = await client.list(CLUSTER_PEERS, { namespace });
+  const peers = items.map(({ metadata }) => metadata.name);
   const peerName = flags.peer ?? (peers.length === 1 ? peers[0] : undefined);
   if (peers.length === 0) throw usageError(`${namespace} has no ClusterPeer; run kubectl quorate peer pair`);
   if (peerName === undefined || !peers.includes(peerName))
     throw usageError(`choose a peer with --peer: ${peers.join(", ")}`);
-  const known = new Set((await client.list(GUESTS, { namespace })).items.map(({ metadata }) => metadata.name));
+  const labelSelector =
+    selector &&
+    Object.entries(selector)
+      .map((pair) => pair.join("="))
+      .join();
+  const known = new Set(
+    (await client.list(GUESTS, { namespace, labelSelector })).items.map(({ metadata }) => metadata.name),
+  );
   for (const guest of guests) if (!known.has(guest)) throw notFound("Guest", "guests", guest, namespace);
   const spec = {
     ...{ peerName, schedule, bandwidth, runNow: now() },
@@ -109,7 +122,11 @@ async function create(at: Connection, name: string, guests: readonly string[], f
     ...(keep !== undefined && { retention: { target: { last: keep } } }),
   };
   const mirror = await client.create(MIRRORS, { metadata: { namespace, name }, spec } as Mirror, AS_PLUGIN);
-  print(`Mirror ${name} created: its guests are sent to ${peerName}\n`);
+  print(`Mirror ${name} created, with the peer ${peerName}\n`);
+  const link = findCondition(items[peers.indexOf(peerName)], "Ready");
+  if (link?.status !== "True")
+    tellProblem(`warning: ${peerName} is not connected; see kubectl quorate peer -n ${namespace}`);
+  if (known.size === 0) return tellProblem("warning: it selects no Guest yet");
   if (flags.wait) await followRun(at, mirror, flags);
 }
 

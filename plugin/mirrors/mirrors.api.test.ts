@@ -177,6 +177,11 @@ describe("kubectl quorate peer, mirror and promote", { skip: whyNoControlPlane()
     assert.deepEqual([exitCode, /not sent: db1\./.test(stderr)], [1, true]);
   });
 
+  it("says of a Mirror that selects no guest", async () => {
+    assert.match((await start("east", "mirror create none -l tier=typo").ended).stderr, /selects no Guest/);
+    assert.match((await start("east", "mirror").ended).stderr, /^Mirror none has no guests/);
+  });
+
   it("shows peers and mirrors in status, also as they change", async () => {
     using plugin = start("east", "status --watch");
     await plugin.untilPrinted(

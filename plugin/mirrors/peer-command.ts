@@ -69,7 +69,7 @@ function addPairing(peer: Command): void {
       listOf(namePair),
     )
     .option("--room <bytes>", "accept volumes of this size in all, such as 500Gi [no limit]")
-    .option("--copies <count>", "nodes that hold each copy, from 1 to 3 [1]", wholeNumber)
+    .option("--copies <count>", "nodes of the standby that hold each guest, from 1 to 3 [1]", wholeNumber)
     .option(
       "--allow <privileges>",
       `what guests may have: ${PeerPrivilege.join(", ")}`,

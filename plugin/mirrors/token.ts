@@ -20,7 +20,7 @@ export function decodeToken(text: string): Token {
   const token = parsed(text.replaceAll(/\s/g, ""));
   if (token !== undefined) return token;
   throw usageError(
-    `--token is cut short, or no token; copy all that "peer pair" prints at the other site, from ${PREFIX}`,
+    `--token is cut short, or no token; copy all that "peer pair" prints at the other site. It begins with "${PREFIX}"`,
   );
 }
 
