@@ -143,7 +143,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
-  "two-sites": { about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)", only: labs("two-sites") },
+  "two-sites": {
+    about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)",
+    only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites")],
+  },
   watchdogs: { about: "real watchdogs in virtual machines", only: ["lab/machines/watchdog.lab.test.ts"] },
   live: { about: "20 live moves among three hosts, on btrfs and ZFS (QUORATE_ROUNDS=20)", only: labs("live") },
   libvirt: {
