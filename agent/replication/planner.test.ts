@@ -148,8 +148,14 @@ describe("how a volume gets to the target", () => {
     [
       "a copy that somebody wrote to",
       side("1"),
-      { ...replica("1"), writtenBytes: 4096 },
+      { ...replica("1"), writtenBytes: 65_536 },
       "from 1 after keeping a branch",
+    ],
+    [
+      "a copy with one written block, which a rollback leaves too",
+      side("1"),
+      { ...replica("1"), writtenBytes: 1024 },
+      "from 1 after keeping a branch if it was written to",
     ],
     [
       "a user's snapshot is never rolled back with a broken run",

@@ -218,7 +218,7 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
   const sent = newer.filter(({ job }) => job !== undefined);
   // Only a person or a snapshot tool can have touched the copy.
   if (sent.length === 0) {
-    if (isWritten(target)) return "Branch";
+    if (isWritten(target)) return newer.length === 0 && mayBeRolledBack(target) ? "BranchIfWritten" : "Branch";
     return newer.length === 0 ? "Nothing" : "BranchIfWritten";
   }
   if (hasEnded) return "Branch";
@@ -230,6 +230,11 @@ function beyondBase(source: VolumeState, target: VolumeState, base: Version): Be
 /** Whether data that the plan did not foresee are kept as a branch, when the target refuses a stream for them. Otherwise the run fails. */
 export function mayBranch({ beyond }: { readonly beyond: Beyond }, target: VolumeState): boolean {
   return beyond === "BranchIfWritten" || (beyond === "Nothing" && target.replicaOf !== undefined);
+}
+
+/** A rollback to a snapshot of a running guest leaves ZFS with one written block. Only the stream tells that from data: a modified target refuses it. */
+function mayBeRolledBack({ writtenBytes = 0 }: VolumeState): boolean {
+  return writtenBytes <= 32 * 1024;
 }
 
 function isWritten({ writtenBytes = 0 }: VolumeState): boolean {

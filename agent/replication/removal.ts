@@ -190,7 +190,9 @@ function requireRedundant(
   const plan = planVolume(data, copy);
   const why = `has data that the guest's disk on ${source} lacks`;
   if (plan.kind === "conflict") throw refusal(plan.reason, why);
-  if (plan.kind === "incremental" && plan.beyond === "Branch") throw refusal("Diverged", why);
+  // No stream shows here whether a small write was one.
+  if (plan.kind === "incremental" && (plan.beyond === "Branch" || (copy.writtenBytes ?? 0) > 0))
+    throw refusal("Diverged", why);
 }
 
 function driverOf({ storage }: RemovalParts, volume: GuestVolume): StorageDriver {
