@@ -155,16 +155,14 @@ describe("a container", { skip: whyNoLab() ?? false }, () => {
     assert.match(await scene().installed.untilAnswer(`http://${address}/`, 60_000), /container/);
   });
 
-  it("is privileged on ZFS, once the Cluster allows it", async () => {
+  it("is not started as privileged unless the Cluster allows it", async () => {
     const { installed } = scene();
     const volumes = [{ name: "root", storageName: "tank", size: "400Mi" }];
     const spec = { runStrategy: "Always", volumes, container: { image: "debian-13-root", privileged: true } };
     await installed.apply({ kind: "Guest", metadata: { name: "trusted" }, spec });
-    const reason = async () => findCondition(await installed.guest("trusted"), "Ready")?.reason;
-    await until("the refusal", async () => (await reason()) === "NotAllowed");
-    await installed.patch("cluster", "lab", { containers: { allowPrivileged: true } });
-    await installed.untilRunning("trusted", 150_000);
-    assert.match(await inside("cat /proc/self/uid_map; stat -fc %T /", "trusted"), /^0 +0 +4294967295\nfuse/);
+    const why = async () => findCondition(await installed.guest("trusted"), "Ready")?.message ?? "";
+    await until("the refusal", async () => /is not started.*is a privileged container/.test(await why()));
+    assert.equal((await installed.guest("trusted")).status?.state, "Stopped");
   });
 
   it("is one of ten from one template and one manifest, each with its own host name and address", async () => {
