@@ -52,11 +52,10 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     return `/run/pool/guests/vm-${vmid}-${volume}/${underTest.name === "btrfs" ? "live/" : ""}disk.raw`;
   };
   const write = async (site: PlayedSite, mib = 1, name = "web") => {
+    const host = await untilRuns(site, name);
     for (const volume of VOLUMES) {
       const where = `of=${await diskOf(site, volume, name)} seek=${serial++ % 8}`;
-      await (await untilRuns(site, name)).sh(
-        `dd if=/dev/urandom ${where} bs=1M count=${mib} conv=notrunc,nocreat,fsync`,
-      );
+      await host.sh(`dd if=/dev/urandom ${where} bs=1M count=${mib} conv=notrunc,nocreat,fsync`);
     }
   };
   const digests = async (site: PlayedSite) => {
