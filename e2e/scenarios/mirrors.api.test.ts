@@ -42,7 +42,8 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
   ) =>
     (await until(`${site.name}: ${what}`, () => status(site, name).then((now) => (holds(now) ? now : undefined)))) ??
     {};
-  const runsAt = (site: PlayedSite, name = "web") => site.hosts.find(({ guests }) => guests.started.has(name));
+  const runsAt = (site: PlayedSite, name = "web") =>
+    site.hosts.find(({ guests, containers }) => guests.started.has(name) || containers.started.has(name));
   const untilRuns = async (site: PlayedSite, name = "web"): Promise<PlayedHost> => {
     const isUp = async () => (await site.get(GUESTS, name))?.status?.state === "Running" && runsAt(site, name);
     return (await until(`${name} to run at ${site.name}`, isUp)) || assert.fail();
@@ -76,14 +77,14 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
       now.nodes?.filter((node) => time(node.snapshotName) === time(sent?.snapshotName));
     return untilStatus(to, `${nodes} copies of ${sent?.snapshotName}`, (now) => (has(now)?.length ?? 0) >= nodes);
   };
-  const promote = async (site: PlayedSite, spec: object = {}) => {
+  const promote = async (site: PlayedSite, spec: object = {}, guest = "web") => {
     const name = `p${++serial}`;
-    await site.create(PROMOTIONS, name, { guestNames: ["web"], ...spec });
+    await site.create(PROMOTIONS, name, { guestNames: [guest], ...spec });
     const ended = await until(name, async () =>
       [await site.get(PROMOTIONS, name)].find((one) => one?.status?.completionTime),
     );
     assert.equal(ended?.status?.phase, "Completed", JSON.stringify(ended?.status));
-    await untilRuns(site);
+    await untilRuns(site, guest);
   };
   const firstRunOf = (site: PlayedSite, epoch: number) =>
     untilStatus(site, `a run of epoch ${epoch}`, ({ sent }) => sent?.epoch === epoch);
@@ -115,7 +116,11 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
       ...{ runStrategy: "Always", resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" } },
       volumes: VOLUMES.map((volume) => ({ name: volume, storageName: site === east ? "tank" : "vault", size })),
     });
-  const accept = (from: string, to: string) => ({ guestNames: ["web", "big"], storages: [{ from, to }], copies: 2 });
+  const accept = (from: string, to: string) => ({
+    guestNames: ["web", "big", "box"],
+    storages: [{ from, to }],
+    copies: 2,
+  });
   const points = async (site: PlayedSite) => (await site.list(RECOVERY_POINTS)).map(({ spec }) => spec.location);
   const everything = async (site: PlayedSite) => {
     const of = async ({ storage }: PlayedHost) => storage.inspect((await storage.list()).map(({ id }) => id));
@@ -339,7 +344,30 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await until("Ready", async () => findCondition(await east.get(CLUSTER_PEERS, "west"), "Ready")?.status === "True");
   });
 
+  // ZFS in user space gives an unprivileged container no rights.
+  if (underTest.name === "btrfs")
+    it("take a container's file system there and back", async () => {
+      const volumes = [{ name: "root", storageName: "tank", size: "16Mi" }];
+      const resources = { cpu: 1, memory: "96Mi" };
+      await east.create(GUESTS, "box", { runStrategy: "Always", resources, container: {}, volumes });
+      const inRoot = async (site: PlayedSite, line: string) => {
+        const host = await untilRuns(site, "box");
+        const id = { vmid: (await site.get(GUESTS, "box"))?.status?.vmid ?? 0, volume: "root" };
+        const { path } = await host.storage.activate(id, (await site.get(GUESTS, "box"))?.metadata.uid);
+        return host.sh(`cd ${path}; ${line}`);
+      };
+      await inRoot(east, "echo east >note; ln -s note link; chown 100000 note");
+      await east.create(MIRRORS, "box", { peerName: "west", guestNames: ["box"], schedule: "yearly" });
+      await untilStatus(west, "a copy", ({ dataTime }) => dataTime, "box");
+      await promote(west, {}, "box");
+      await inRoot(west, "echo west >>link");
+      await promote(east, {}, "box");
+      assert.equal(await inRoot(east, "cat link; stat -c %u note"), "east\nwest\n100000");
+      assert.equal((await status(west, "box")).sent?.full, false);
+    });
+
   it("leave no snapshot on a guest's disks when its mirror has ended", async () => {
+    await replicate(east);
     const host = await untilRuns(east);
     const vmid = (await status(east)).vmid ?? 0;
     await east.admin.delete(MIRRORS, { namespace: east.name, name: "all" });

@@ -51,17 +51,19 @@ export function until<T>(what: string, holds: () => Promise<T>): Promise<T> {
   return waitFor(holds, 120_000, what, { intervalMs: 250 });
 }
 
-class PlayedMachines extends PlayedDriver {
-  override readonly name = "QEMU";
+class PlayedGuests extends PlayedDriver {
+  override readonly name: string;
   readonly #namespace: string;
 
-  constructor(namespace: string) {
+  constructor(namespace: string, name: "QEMU" | "LXC") {
     super();
+    this.name = name;
     this.#namespace = namespace;
   }
 
   override async suspects(guests: readonly Guest[], _: string, node: string): Promise<Suspects> {
-    const ours = guests.filter(({ metadata, status }) => status?.nodeName === node || this.started.has(metadata.name));
+    const ofKind = guests.filter(({ spec }) => (spec.container === undefined ? "QEMU" : "LXC") === this.name);
+    const ours = ofKind.filter(({ metadata, status }) => status?.nodeName === node || this.started.has(metadata.name));
     return { ask: ours.map(({ metadata }) => this.#processOf(metadata.name)), nameless: [] };
   }
 
@@ -70,7 +72,7 @@ class PlayedMachines extends PlayedDriver {
   }
 
   #processOf(name: string): GuestProcess {
-    return { namespace: this.#namespace, name, driver: "QEMU", unit: `played-${name}.service` };
+    return { namespace: this.#namespace, name, driver: this.name, unit: `played-${name}.service` };
   }
 }
 
@@ -89,7 +91,8 @@ export class PlayedHost {
   readonly machine: StorageHost;
   readonly storage: StorageDriver;
   readonly address: string;
-  readonly guests: PlayedMachines;
+  readonly guests: PlayedGuests;
+  readonly containers: PlayedGuests;
   readonly #site: PlayedSite;
   #boots = 0;
   #agent: { readonly end: AbortController; readonly done: Promise<void> } | undefined;
@@ -99,7 +102,8 @@ export class PlayedHost {
     this.name = `n${id}`;
     this.address = `${site.prefix}${id}`;
     this.machine = machine;
-    this.guests = new PlayedMachines(site.name);
+    this.guests = new PlayedGuests(site.name, "QEMU");
+    this.containers = new PlayedGuests(site.name, "LXC");
     this.storage = openStorage(machine.host, underTest.storage);
   }
 
@@ -130,7 +134,7 @@ export class PlayedHost {
     this.#agent = undefined;
     agent?.end.abort();
     await agent?.done;
-    this.guests.started.clear();
+    for (const { started } of [this.guests, this.containers]) started.clear();
   }
 
   async sh(line: string): Promise<string> {
@@ -160,7 +164,7 @@ export class PlayedHost {
       report: { write: nothing, lrmIs: () => {} },
     };
     const { consoles: _, ...guests } = guestParts(
-      { ...options, guestDrivers: [this.guests] },
+      { ...options, guestDrivers: [this.guests, this.containers] },
       host as unknown as HostParts,
     );
     // These look at the real machine.
@@ -218,7 +222,7 @@ export class PlayedSite implements AsyncDisposable {
       await host.sh("mkdir -p /var/lib/quorate; mount -t tmpfs tmpfs /var/lib/quorate");
       if (IN_PLACE) await host.sh(`mount -t tmpfs tmpfs /srv; mount -m --bind /run/pool/guests ${IN_PLACE.path}`);
       const agent = { transferEndpoint: { address: host.address, port: TRANSFER_PORT } };
-      await site.patch(CLUSTER_NODES, host.name, { status: { agent } });
+      await site.patch(CLUSTER_NODES, host.name, { status: { agent, containers: { lxcVersion: "5.0.2" } } });
       await host.powerOn();
     }
     return site;
