@@ -173,7 +173,8 @@ function withDisks(
   const isBound = status.nodeName !== undefined && site.resources.has(metadata.name);
   return {
     ...(!isBound && { nodeName: node }),
-    ...{ vmid, lastNodeName: node, volumes: [...here.map((volume) => ({ ...volume, lastNodeName: node })), ...others] },
+    // A volume's own lastNodeName would be this writer's, and no agent could remove it when the guest moves.
+    ...{ vmid, lastNodeName: node, volumes: [...here, ...others] },
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
     ...(run > (status.run?.number ?? 0) && { run: { number: run } }),
     ...(hardware !== undefined &&
