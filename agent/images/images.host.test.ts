@@ -277,7 +277,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
   it("an image that is damaged, or reaches for other files, is refused", async () => {
     await sh(`qemu-img create -f qcow2 -b plain.raw -F raw backed; qemu-img create -f qcow2 -o data_file=data external 1M
       qemu-img create -f vmdk -b sparse -F vmdk child; qemu-img create -f vmdk -o subformat=twoGbMaxExtentSparse split.vmdk 1M
-      qemu-img create -f vdi box 1M; qemu-img create -f qcow2 vast 3T; gzip <backed >hidden; tar cf bundle plain.raw
+      qemu-img create -f vdi box 1M; qemu-img create -f qcow2 vast 3T; gzip <backed >hidden; touch vm.ovf; tar cf bundle vm.ovf plain.raw
       head -c 400000 first.qcow2 >short; head -c 200 packed >cut; echo '<!DOCTYPE html>' >page; touch empty`);
     for (const [name, message] of Object.entries({
       backed: /has a backing file; make one file/,
@@ -286,7 +286,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
       "split.vmdk": /in other files/,
       "split-s001.vmdk": /in other files/,
       box: /VDI/,
-      bundle: /tar archive/,
+      bundle: /an OVA; use kubectl quorate import ova/,
       short: /truncated or damaged/,
       page: /web page/,
       empty: /is empty/,
@@ -294,6 +294,13 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     }))
       assert.match(String(await outcome(name)).slice(0, 500), message, name);
     assert.deepEqual(await leftovers(), []);
+  });
+
+  it("a tar archive is for containers, and a disk is not", async () => {
+    await sh("tar cf root plain.raw");
+    await until("the archive", () => n1.images.resolve("root", signal, "Archive").catch(() => undefined), 60);
+    await assert.rejects(n1.images.resolve("root", signal), /is a tar archive, which is for containers/);
+    await assert.rejects(n1.images.resolve("plain", signal, "Archive"), /is a disk, which is for machines/);
   });
 
   it("what reads an image is not root and has no network", async () => {
