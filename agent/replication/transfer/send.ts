@@ -64,7 +64,8 @@ export async function sendStream(
       await connection.sendData(onWire, isCompressed);
     };
     let bytes = 0;
-    for await (const block of blocksOf(output, (limit ?? sharedLimit) ? LIMITED_BLOCK_BYTES : BLOCK_BYTES)) {
+    const mostBytes = () => (limit || sharedLimit || window.isLimited ? LIMITED_BLOCK_BYTES : BLOCK_BYTES);
+    for await (const block of blocksOf(output, mostBytes)) {
       await compressor.pass(block, send);
       bytes += block.length;
       stream.onBytes?.(block.length);
@@ -120,6 +121,10 @@ class Window {
   #upTo = Number.POSITIVE_INFINITY;
   #wake = () => {};
 
+  get isLimited(): boolean {
+    return Number.isFinite(this.#upTo);
+  }
+
   open(upTo: number): void {
     this.#upTo = upTo;
     this.#wake();
@@ -132,11 +137,12 @@ class Window {
 }
 
 /** A child that is silent for too long counts as failed: if it waits for a hung disk, no kill can end it. @param output none: it was not started */
-async function* blocksOf(output: SocketReader | undefined, mostBytes: number): AsyncGenerator<Buffer> {
+async function* blocksOf(output: SocketReader | undefined, mostBytes: () => number): AsyncGenerator<Buffer> {
   while (output !== undefined) {
     const piece = await withinStall("reading the volume", output.next());
     if (piece === undefined) return;
-    for (let at = 0; at < piece.length; at += mostBytes) yield piece.subarray(at, at + mostBytes);
+    const size = mostBytes();
+    for (let at = 0; at < piece.length; at += size) yield piece.subarray(at, at + size);
   }
 }
 
