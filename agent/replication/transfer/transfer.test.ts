@@ -307,12 +307,14 @@ for (const isInsecure of [false, true])
       const sent = client().receive({ ...sending, produce: produce("exec cat /dev/zero"), onBytes: () => started() });
       sent.catch(() => {});
       await running;
+      // Asked before the abort: a process that is ending has no command line.
+      const sender = childrenOf("cat").find((pid) => commandOf(pid).includes("/dev/zero"));
       await server.abortReceives(101);
       await server.abortReceives(100);
       assert.deepEqual(storage.calls, ["begin full", "discard"]);
       // The sender is another node: it ends when it sees the closed connection, and nobody here waits for that.
       assert.deepEqual(
-        childrenOf("cat").filter((pid) => !commandOf(pid).includes("/dev/zero")),
+        childrenOf("cat").filter((pid) => pid !== sender),
         [],
       );
       await assert.rejects(sent, { reason: "ConnectionLost" });
