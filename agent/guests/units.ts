@@ -1,6 +1,6 @@
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { type Host, unitBlocks } from "../host/index.ts";
-import type { GuestKey } from "./driver.ts";
+import type { GuestKey, GuestProcess, GuestStatus } from "./driver.ts";
 import { guestOfUnit } from "./names.ts";
 
 const TIMEOUT_MS = 30_000;
@@ -19,6 +19,9 @@ const PROPERTIES = [
 ];
 const CONTAINER = /^([^.]+\.[^.]+)\.container\.service$/;
 const KNOWN = ["active", "inactive", "failed", "activating", "deactivating"] as const;
+
+/** Of a guest whose unit neither is active nor has ended. */
+export const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 
 /** What systemd says of a unit. */
 export interface UnitStatus {
@@ -78,6 +81,24 @@ export class HostUnits {
         return status === undefined ? [] : [[unit, status] as const];
       }),
     );
+  }
+
+  /** The states of guests, from a single command. Never throws: what cannot be told is `Unknown`. */
+  async guestStates(
+    guests: readonly GuestProcess[],
+    stateOf: (guest: GuestProcess, told: UnitStatus) => Promise<GuestStatus>,
+  ): Promise<GuestStatus[]> {
+    try {
+      const statuses = await this.statuses(guests.map(({ unit }) => unit));
+      const one = (guest: GuestProcess): Promise<GuestStatus> | GuestStatus => {
+        const told = statuses.get(guest.unit);
+        if (told !== undefined) return stateOf(guest, told);
+        return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
+      };
+      return await Promise.all(guests.map(one));
+    } catch (error) {
+      return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
+    }
   }
 
   async #show(units: readonly string[]): Promise<Map<string, string>[]> {

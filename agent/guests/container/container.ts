@@ -1,6 +1,6 @@
 import type { ClusterContainers, Guest, NodeContainers } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
-import { classify, QuorateError } from "../../../lib/errors.ts";
+import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, readEndNoFollow } from "../../host/index.ts";
 import { Turns } from "../../turns.ts";
 import type { ConsoleAccess } from "../console-access.ts";
@@ -17,7 +17,7 @@ import type {
 } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { pollUntil } from "../qemu/index.ts";
-import { HostUnits, type UnitStatus } from "../units.ts";
+import { HostUnits, UNIT_STATES, type UnitStatus } from "../units.ts";
 import { containerConsole } from "./console.ts";
 import { Freezer } from "./freezer.ts";
 import { LXC_LOG, launchContainer, permitOf } from "./launch.ts";
@@ -29,7 +29,6 @@ const START_WITHIN_MS = 30_000;
 const KILL_WITHIN_MS = 10_000;
 const ASK_AGAIN_MS = 5_000;
 const VERSION_AGAIN_MS = 10 * 60_000;
-const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 /** Where systemd's own hierarchy may be: alone, or beside those of version 1. */
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
@@ -84,13 +83,8 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
     };
   }
 
-  async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    try {
-      const told = await this.#units.statuses(guests.map(({ unit }) => unit));
-      return await Promise.all(guests.map((guest) => this.#state(guest, told.get(guest.unit))));
-    } catch (error) {
-      return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
-    }
+  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    return this.#units.guestStates(guests, (guest, told) => this.#state(guest, told));
   }
 
   async content(guest: Container, volume: string): Promise<VolumeContent | undefined> {
@@ -141,9 +135,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
       if (!this.#starts.isTaken(guestId(guest))) await this.#host.removeFile(permitOf(guest));
   }
 
-  async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
-    if (told === undefined)
-      return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
+  async #state(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
     const { active, mainPid: pid, startedAt, result } = told;
     if (active === "failed" || active === "inactive") {
       if (await this.#hasProcesses(guest)) return { state: "Stopping" };

@@ -200,9 +200,7 @@ export class LibvirtDriver implements GuestDriver<DomainSpec> {
   async reconcile(guest: DomainGuest, { grow, resetsFailed }: ReconcileOptions): Promise<GuestDetails> {
     const said = await this.#turns.run(guestId(guest), async () => {
       const said = await this.#runState(guest);
-      if (resetsFailed || !(await this.#faults.record(guest, said))) return said;
-      await this.stop(guest, { timeoutSeconds: 0 });
-      return undefined;
+      return resetsFailed ? said : this.#faults.endIfFailed(guest, said, () => this.stop(guest, { timeoutSeconds: 0 }));
     });
     const started = await readRecord(this.#parts.host, guest);
     if (said === undefined || started === undefined) return { pendingChanges: [], addresses: [] };

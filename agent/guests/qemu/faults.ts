@@ -70,11 +70,12 @@ export class Faults {
     });
   }
 
-  /** Records the failure, before the machine is ended for it. @returns false if this state is no failure */
-  async record(key: GuestKey, said: string): Promise<boolean> {
-    if (!FAILURES.has(said)) return false;
+  /** Records the failure of a machine, and ends it. @returns QEMU's run state, unless it was ended */
+  async endIfFailed(key: GuestKey, said: string, end: () => Promise<void>): Promise<string | undefined> {
+    if (!FAILURES.has(said)) return said;
     await this.#host.writeFileAtomic(mark(key), said, { mode: 0o600, untilReset: true });
-    return true;
+    await end();
+    return undefined;
   }
 
   /** The failure with which the machine's last run on this host ended. */

@@ -18,7 +18,7 @@ import type {
   VolumeContent,
 } from "../driver.ts";
 import { guestId } from "../names.ts";
-import { HostUnits, type UnitStatus } from "../units.ts";
+import { HostUnits, UNIT_STATES, type UnitStatus } from "../units.ts";
 import { answerWithin, pollUntil } from "./answer-within.ts";
 import { HostConfinement } from "./confinement.ts";
 import { machineConsole } from "./console.ts";
@@ -58,7 +58,6 @@ const PRESS_AGAIN_MS = 5_000;
 const ANSWER_WITHIN_MS = 2_000;
 const EVENTS = new Set(["SHUTDOWN", "GUEST_PANICKED", "WATCHDOG", "BLOCK_IO_ERROR"]);
 
-const UNIT_STATES = { activating: "Starting", deactivating: "Stopping", other: "Unknown" } as const;
 export const QEMU_STATES: Readonly<Record<string, GuestState>> = {
   running: "Running",
   paused: "Paused",
@@ -147,13 +146,8 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     };
   }
 
-  async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
-    try {
-      const told = await this.#units.statuses(guests.map(({ unit }) => unit));
-      return await Promise.all(guests.map((guest) => this.#state(guest, told.get(guest.unit))));
-    } catch (error) {
-      return guests.map(() => ({ state: "Unknown", message: classify(error).message }));
-    }
+  states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
+    return this.#units.guestStates(guests, (guest, told) => this.#state(guest, told));
   }
 
   async content(guest: Machine, volume: string): Promise<VolumeContent | undefined> {
@@ -211,9 +205,7 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
   async reconcile(guest: Machine, { grow, resetsFailed }: ReconcileOptions): Promise<GuestDetails> {
     const said = await this.#turns.run(guestId(guest), async () => {
       const said = await this.#runState(guest);
-      if (resetsFailed || !(await this.#faults.record(guest, said))) return said;
-      await this.stop(guest, { timeoutSeconds: 0 });
-      return undefined;
+      return resetsFailed ? said : this.#faults.endIfFailed(guest, said, () => this.stop(guest, { timeoutSeconds: 0 }));
     });
     if (said === undefined) return { pendingChanges: [], addresses: [] };
     if (said !== "running") await this.quiesce.whenFree(guest, () => this.#faults.resume(guest, said));
@@ -250,9 +242,7 @@ export class QemuDriver implements GuestDriver<MachineSpec> {
     await removeStarted(this.#host, guest);
   }
 
-  async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
-    if (told === undefined)
-      return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
+  async #state(guest: GuestProcess, told: UnitStatus): Promise<GuestStatus> {
     const { active, mainPid: pid, startedAt, result } = told;
     if (active === "failed" || active === "inactive") {
       const fault = await this.#faults.last(guest);
