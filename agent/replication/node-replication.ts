@@ -6,26 +6,16 @@ import { type Guests, type GuestWatch, guestDefinition, vmidOf } from "../guests
 import { Identity } from "../identity/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { jobVmid, type SetOwner, type Storages } from "../storage/index.ts";
-import { Turns } from "../turns.ts";
 import { watchOf } from "../watch.ts";
 import { transferAddresses } from "./addresses.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { Claims } from "./claims.ts";
 import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
+import { type MirroredGuests, Reception } from "./reception.ts";
 import type { QuiesceLevel, ReplicationParts } from "./request.ts";
 import { RunsBack } from "./runs-back.ts";
-import {
-  Admission,
-  type ChannelHandler,
-  DEFAULT_PORT,
-  startTransferServer,
-  type TlsIdentity,
-  TransferClient,
-  type TransferPeer,
-  type TransferServer,
-  type Verdict,
-} from "./transfer/index.ts";
+import { type ChannelHandler, startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
 
@@ -45,21 +35,6 @@ export interface NodeReplicationOptions
   readonly transport?: Transport;
 }
 
-/** What replication must know of mirrors. */
-interface MirroredGuests {
-  /** The guest's disks here are a peer's to write, or are about to change their role. No snapshot of them is made. */
-  isBarred(guest: string): boolean;
-  /** As `Admission.vmidOf`, for standby copies. */
-  vmidOf(uid: string): number | undefined;
-  /** Whether this node may forward a standby copy here. Undefined: the vmid is of none. */
-  mayForward(vmid: number, from: string): Verdict | undefined;
-  /** As `Admission.hasFileSystems`, for standby copies. */
-  hasFileSystems(vmid: number): boolean;
-  /** A node has sent something for this vmid. */
-  onReceived(vmid: number): void;
-  abortReceives(vmid: number): Promise<void>;
-}
-
 /** How a Migration wants its data sent. */
 type Way = Pick<Migration["spec"], "type" | "network">;
 
@@ -68,9 +43,6 @@ interface RunningSend {
   readonly bytesPerSecond?: number;
   readonly onBytes: (bytes: number) => void;
 }
-
-/** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
-const IDENTITY_EVERY_MS = 30_000;
 
 /** For so long after a live migration, no run pauses the guest. */
 const SPARED_MS = 30_000;
@@ -82,7 +54,7 @@ const LAST_WITHIN_MS = 60_000;
 /** When one target has the last difference, the others get this long, or as long as that took. */
 const OTHERS_WITHIN_MS = 2_000;
 
-/** Both sides of replication on this node. It sends for its jobs and for moves, and it receives copies. */
+/** Replication on this node. It sends for its jobs and for moves; its `Reception` receives copies. */
 export class NodeReplication {
   readonly #options: NodeReplicationOptions;
   readonly #transport: Transport;
@@ -94,13 +66,7 @@ export class NodeReplication {
   readonly #runsBack: RunsBack;
   /** By guest, on the clock's elapsedMs. */
   readonly #sparedUntil = new Map<string, number>();
-  #server: TransferServer | undefined;
-  #channels: ChannelHandler | undefined;
-  #isAwaited: (peer: string) => boolean = () => false;
-  readonly #starts = new Turns();
-  #mirrored: MirroredGuests | undefined;
-  #branchesKept = 0;
-  #identityAt = Number.NEGATIVE_INFINITY;
+  readonly #reception: Reception;
 
   constructor(options: NodeReplicationOptions) {
     const { client, host, clock, log, node, namespace, caches, storages } = options;
@@ -113,10 +79,14 @@ export class NodeReplication {
     this.#migrations = watchOf(options, MIGRATIONS);
     this.#claims = new Claims(
       clock,
-      (guest) => options.isArriving?.(guest) || this.#mirrored?.isBarred(guest) === true,
+      (guest) => options.isArriving?.(guest) || this.#reception.mirrored?.isBarred(guest) === true,
     );
     this.#runsBack = new RunsBack((name) => caches.guest(name));
     this.#bandwidth = new Bandwidth(caches, clock);
+    this.#reception = new Reception({
+      ...{ ...options, transport: this.#transport, bandwidth: this.#bandwidth, runsBack: this.#runsBack },
+      running: (guest) => this.#running(guest),
+    });
     this.#jobs = new JobRunner({
       node,
       namespace,
@@ -163,8 +133,8 @@ export class NodeReplication {
   }
 
   /** Ends all transfers that still write to this guest's volumes on this host. */
-  async abortReceives(vmid: number): Promise<void> {
-    await Promise.all([this.#server?.abortReceives(vmid), this.#mirrored?.abortReceives(vmid)]);
+  abortReceives(vmid: number): Promise<void> {
+    return this.#reception.abortReceives(vmid);
   }
 
   /** What mirrors use of this node's replication. */
@@ -175,7 +145,7 @@ export class NodeReplication {
       nodesOf(caches.jobs().filter(({ status }) => jobVmid(status?.jobId ?? "") === vmid));
     return {
       serve: (mirrored: MirroredGuests) => {
-        this.#mirrored = mirrored;
+        this.#reception.mirrored = mirrored;
       },
       identity: async () =>
         (await this.#transport.identity.current(transferAddresses(caches.self(), caches.cluster()).slice(-1))).identity,
@@ -191,7 +161,7 @@ export class NodeReplication {
       isLeaving: (guest: string) => this.#isLeaving(guest),
       mayRun: (guest: string) => this.#running(guest) !== false,
       abortReceives: (vmid: number) => this.abortReceives(vmid),
-      onKept: () => void this.#branchesKept++,
+      onKept: () => void this.#reception.branchesKept++,
     };
   }
 
@@ -256,8 +226,7 @@ export class NodeReplication {
 
   /** @param isAwaited a member that need not be known from the objects: a paused guest waits for its word */
   serveChannels(handler: ChannelHandler, isAwaited: (peer: string) => boolean): void {
-    this.#channels = handler;
-    this.#isAwaited = isAwaited;
+    this.#reception.channels = { handler, isAwaited };
   }
 
   /** For `clientAt` and `serveAt`: the node's addresses in the cluster's network for migrations, and on all links. */
@@ -275,13 +244,8 @@ export class NodeReplication {
     );
   }
 
-  /** Listens before the API server has been heard. Until then only awaited peers are admitted, and to no volume. */
-  async serveAt(addresses: readonly string[]): Promise<void> {
-    await this.#starts.run("server", async () => {
-      if (this.#server !== undefined || addresses[0] === undefined) return;
-      const server = await this.#startServer(await this.#transport.identity.last(), addresses[0]);
-      await server.listenOn(addresses);
-    });
+  serveAt(addresses: readonly string[]): Promise<void> {
+    return this.#reception.serveAt(addresses);
   }
 
   /** From the cache, which may lack a new one. */
@@ -312,7 +276,7 @@ export class NodeReplication {
    */
   async sendLast(guest: Guest, signal: AbortSignal): Promise<void> {
     const { node, caches, clock } = this.#options;
-    if (this.#mirrored?.isBarred(guest.metadata.name)) return;
+    if (this.#reception.mirrored?.isBarred(guest.metadata.name)) return;
     const jobs = caches.jobs().filter((job) => job.spec.guestName === guest.metadata.name && !job.spec.suspend);
     const over = new AbortController();
     const limit = AbortSignal.any([signal, over.signal]);
@@ -343,19 +307,18 @@ export class NodeReplication {
 
   /** How often a source has had this agent keep a branch. */
   get branchesKept(): number {
-    return this.#branchesKept;
+    return this.#reception.branchesKept;
   }
 
-  /** The address on which this node receives. Undefined until it does. */
-  get endpoint(): { address: string; port: number } | undefined {
-    return this.#server === undefined ? undefined : { address: this.#address() ?? "", port: this.#server.port };
+  get endpoint(): Reception["endpoint"] {
+    return this.#reception.endpoint;
   }
 
   /** Receives on the node's links and in the networks for copies, once it has a certificate. Follows when these change. */
   async serve(): Promise<void> {
     const { caches } = this.#options;
     this.#migrations.start().catch(() => undefined);
-    await this.#keepServer();
+    await this.#reception.keep();
     const [self, cluster] = [caches.self(), caches.cluster()];
     const ofJobs = caches.jobs().map(({ spec }) => spec.transfer.network);
     const ofMoves = this.#migrations
@@ -363,59 +326,14 @@ export class NodeReplication {
       .filter(isOpen)
       .map(({ spec }) => spec.network);
     const networks = new Set([undefined, cluster?.spec.migration.network, ...ofJobs, ...ofMoves]);
-    await this.#server?.listenOn([...networks].flatMap((network) => transferAddresses(self, cluster, network)));
-  }
-
-  async #keepServer(): Promise<void> {
-    const address = this.#address();
-    const now = this.#options.clock.elapsedMs();
-    if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
-    const { identity, renewed } = await this.#transport.identity.current([address]);
-    this.#identityAt = now;
-    await this.#starts.run("server", async () => {
-      if (this.#server === undefined) await this.#startServer(identity, address);
-      else if (renewed) this.#server.setIdentity(identity);
-    });
-  }
-
-  async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
-    const { node, host, log, storages, caches } = this.#options;
-    const admission = new Admission({ node, ...caches.admission, running: (guest) => this.#running(guest) });
-    this.#server = await this.#transport.serve({
-      host,
-      storage: (name) => storages.of(name),
-      identity,
-      listen: { address, port: DEFAULT_PORT },
-      isMember: (peer) => this.#isAwaited(peer) || admission.isMember(peer),
-      vmidOf: (uid) => admission.vmidOf(uid) ?? this.#mirrored?.vmidOf(uid),
-      mayList: async (vmid, from) => {
-        const verdict = this.#mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
-        if (verdict.allowed) await this.#runsBack.begins(vmid, from);
-        return verdict;
-      },
-      mayReceive: async (vmid, from) => this.#mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
-      onChanged: (vmid) => this.#mirrored?.onReceived(vmid),
-      hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.#mirrored?.hasFileSystems(vmid) === true,
-      sharedLimit: (address) => this.#bandwidth.receivingAt(address),
-      report: this.#options.report,
-      channels: () => this.#channels,
-      onKept: () => this.#branchesKept++,
-      log: log.child({ part: "transfer" }),
-    });
-    log.info({ address, port: this.#server.port }, "transfers are served");
-    return this.#server;
+    await this.#reception.listenOn([...networks].flatMap((network) => transferAddresses(self, cluster, network)));
   }
 
   /** @returns when nothing runs any more. */
   async close(): Promise<void> {
     await this.#migrations.stop();
     await this.#jobs.idle();
-    await this.#server?.close();
-  }
-
-  /** The node's address in the first link's network, as the membership controller found it. */
-  #address(): string | undefined {
-    return this.#options.caches.self()?.status?.links?.find((link) => link.address !== undefined)?.address;
+    await this.#reception.close();
   }
 
   /** What a run to this target needs. @throws QuorateError when the target can't be asked now. */

@@ -1,0 +1,131 @@
+import type { NodeCaches } from "../caches.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { Storages } from "../storage/index.ts";
+import { Turns } from "../turns.ts";
+import type { Bandwidth } from "./bandwidth.ts";
+import type { RunsBack } from "./runs-back.ts";
+import {
+  Admission,
+  type ChannelHandler,
+  DEFAULT_PORT,
+  type TlsIdentity,
+  type TransferServer,
+  type Verdict,
+} from "./transfer/index.ts";
+import type { Transport } from "./transport.ts";
+
+/** What replication must know of mirrors. */
+export interface MirroredGuests {
+  /** The guest's disks here are a peer's to write, or are about to change their role. No snapshot of them is made. */
+  isBarred(guest: string): boolean;
+  /** As `Admission.vmidOf`, for standby copies. */
+  vmidOf(uid: string): number | undefined;
+  /** Whether this node may forward a standby copy here. Undefined: the vmid is of none. */
+  mayForward(vmid: number, from: string): Verdict | undefined;
+  /** As `Admission.hasFileSystems`, for standby copies. */
+  hasFileSystems(vmid: number): boolean;
+  /** A node has sent something for this vmid. */
+  onReceived(vmid: number): void;
+  abortReceives(vmid: number): Promise<void>;
+}
+
+interface ReceptionOptions extends Pick<NodeAgentOptions, "node" | "host" | "clock" | "log"> {
+  readonly caches: NodeCaches;
+  readonly storages: Storages;
+  readonly transport: Transport;
+  readonly bandwidth: Bandwidth;
+  readonly runsBack: RunsBack;
+  readonly running: (guest: string) => boolean | "unknown";
+  readonly report: () => Promise<void>;
+}
+
+/** While the server runs, it is checked this often whether the certificate must be renewed or the authority has changed. */
+const IDENTITY_EVERY_MS = 30_000;
+
+/** The node's transfer server, and whom it admits. */
+export class Reception {
+  mirrored: MirroredGuests | undefined;
+  /** Of live migrations. */
+  channels: { readonly handler: ChannelHandler; readonly isAwaited: (peer: string) => boolean } | undefined;
+  branchesKept = 0;
+  readonly #options: ReceptionOptions;
+  readonly #starts = new Turns();
+  #server: TransferServer | undefined;
+  #identityAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ReceptionOptions) {
+    this.#options = options;
+  }
+
+  /** The address on which this node receives. Undefined until it does. */
+  get endpoint(): { address: string; port: number } | undefined {
+    return this.#server === undefined ? undefined : { address: this.#address() ?? "", port: this.#server.port };
+  }
+
+  async listenOn(addresses: readonly string[]): Promise<void> {
+    await this.#server?.listenOn(addresses);
+  }
+
+  async abortReceives(vmid: number): Promise<void> {
+    await Promise.all([this.#server?.abortReceives(vmid), this.mirrored?.abortReceives(vmid)]);
+  }
+
+  async close(): Promise<void> {
+    await this.#server?.close();
+  }
+
+  /** Listens before the API server has been heard. Until then only awaited peers are admitted, and to no volume. */
+  async serveAt(addresses: readonly string[]): Promise<void> {
+    await this.#starts.run("server", async () => {
+      if (this.#server !== undefined || addresses[0] === undefined) return;
+      const server = await this.#startServer(await this.#options.transport.identity.last(), addresses[0]);
+      await server.listenOn(addresses);
+    });
+  }
+
+  /** Starts the server once the node has a certificate, and renews that. */
+  async keep(): Promise<void> {
+    const address = this.#address();
+    const now = this.#options.clock.elapsedMs();
+    if (address === undefined || (this.#server !== undefined && now - this.#identityAt < IDENTITY_EVERY_MS)) return;
+    const { identity, renewed } = await this.#options.transport.identity.current([address]);
+    this.#identityAt = now;
+    await this.#starts.run("server", async () => {
+      if (this.#server === undefined) await this.#startServer(identity, address);
+      else if (renewed) this.#server.setIdentity(identity);
+    });
+  }
+
+  async #startServer(identity: TlsIdentity, address: string): Promise<TransferServer> {
+    const { node, host, log, storages, caches, running, runsBack, bandwidth } = this.#options;
+    const admission = new Admission({ node, ...caches.admission, running });
+    this.#server = await this.#options.transport.serve({
+      host,
+      storage: (name) => storages.of(name),
+      identity,
+      listen: { address, port: DEFAULT_PORT },
+      isMember: (peer) => this.channels?.isAwaited(peer) || admission.isMember(peer),
+      vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
+      mayList: async (vmid, from) => {
+        const verdict = this.mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
+        if (verdict.allowed) await runsBack.begins(vmid, from);
+        return verdict;
+      },
+      mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
+      onChanged: (vmid) => this.mirrored?.onReceived(vmid),
+      hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
+      sharedLimit: (address) => bandwidth.receivingAt(address),
+      report: this.#options.report,
+      channels: () => this.channels?.handler,
+      onKept: () => this.branchesKept++,
+      log: log.child({ part: "transfer" }),
+    });
+    log.info({ address, port: this.#server.port }, "transfers are served");
+    return this.#server;
+  }
+
+  /** The node's address in the first link's network, as the membership controller found it. */
+  #address(): string | undefined {
+    return this.#options.caches.self()?.status?.links?.find((link) => link.address !== undefined)?.address;
+  }
+}
