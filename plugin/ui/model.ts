@@ -190,6 +190,7 @@ export interface GuestView {
   readonly events: readonly EventRow[] | undefined;
   readonly yaml: string;
   readonly hasConsole: boolean;
+  readonly hasScreen: boolean;
   readonly actions: readonly Action[];
 }
 

@@ -62,9 +62,10 @@ function standbyCard(standbys: readonly Standby[]): Content {
 const TABS = { "": "Summary", console: "Console", screen: "Screen", events: "Events", yaml: "YAML" };
 
 export function guest(view: GuestView, tab = ""): Content {
-  const { row, hasConsole, actions } = view;
+  const { row, hasConsole, hasScreen, actions } = view;
+  const lacks = (path: string) => (path === "console" && !hasConsole) || (path === "screen" && !hasScreen);
   const tabs = Object.entries(TABS)
-    .filter(([path]) => hasConsole || path === tab || (path !== "console" && path !== "screen"))
+    .filter(([path]) => path === tab || !lacks(path))
     .map(([path, title]) =>
       el("a", { key: path, href: `#/guests/${row.name}/${path}`, "aria-current": path === tab && "page" }, title),
     );

@@ -69,6 +69,7 @@ export async function guestView(scene: Scene, name: string): Promise<GuestView> 
       .flatMap((object) => (object ? dump(object, { lineWidth: -1, noRefs: true }) : []))
       .join("---\n"),
     hasConsole,
+    hasScreen: hasConsole && guest?.spec.machine !== undefined,
     actions,
   };
 }
