@@ -124,7 +124,11 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
   const was = definitionOf(restore);
   const name = restore.status?.guestName ?? "";
   const isSame = name === was.metadata.name;
-  const source = { backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "" } };
+  // By the name of another guest, the driver Libvirt knows a clone.
+  const guestName = isSame ? was.spec.source?.backup?.guestName : was.metadata.name;
+  const source = {
+    backup: { storeName: backup.spec.storeName, id: backup.status?.id ?? "", ...(guestName && { guestName }) },
+  };
   const {
     vmid: _vmid,
     initialNodeName: _node,
