@@ -1,7 +1,7 @@
 /** The devices of a domain: its volumes, media, cards, console and TPM. Pure. */
 import type { Disk, Media, VolumeDefinition } from "../driver.ts";
 import { invalid, macAddressOf, runtimeFolder } from "../names.ts";
-import { diskVolumes, TPM_SOCKET } from "../qemu/index.ts";
+import { bootVolumes, diskVolumes, TPM_SOCKET } from "../qemu/index.ts";
 import type { DomainGuest } from "./shape.ts";
 import { Tag } from "./xml.ts";
 
@@ -17,9 +17,8 @@ export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
   const isOfHost = (device: Tag): boolean => {
     const { type = "file", device: kind = "disk" } = device.attributes;
     if (device.name === "disk") {
-      const isVolume = diskVolumes(guest).some(({ volume }) => volume === targetOf(device));
       const isImage = type === "file" && (kind === "cdrom" || device.one("readonly") !== undefined);
-      return !isVolume && !isImage && type !== "network" && device.one("source") !== undefined;
+      return !isVolume(device, guest) && !isImage && type !== "network" && device.one("source") !== undefined;
     }
     const backend = device.one("backend")?.attributes.type;
     return (
@@ -30,10 +29,20 @@ export function hostDevices(devices: Tag, guest: DomainGuest): string[] {
   return [...new Set(devices.all().flatMap((device) => (isOfHost(device) ? `<${device.name}>` : [])))];
 }
 
+/** @param used what `hostDevices` found */
+export function requireMayUseHost({ name, spec }: DomainGuest, used: readonly string[]): void {
+  if (used.length === 0 || spec.mayUseHost) return;
+  const asVolume = used.includes("<disk>") ? "give each disk a volume with the name of its <target dev>, or " : "";
+  throw invalid(
+    `guest "${name}": ${spec.xml} takes ${used.join(", ")} from the host; ${asVolume}list the nodes that may give that in machine.nodeNames`,
+  );
+}
+
 export function fillDevices(domain: Tag, guest: DomainGuest, { disks, media }: Backends): void {
   const devices = domain.ensure("devices");
   const { spec } = guest;
-  if (spec.isClone) requireOwnDisks(devices, guest);
+  if (spec.isClone) requireOwnData(devices, guest);
+  if (domain.one("os")?.one("kernel") === undefined) requireBootVolume(devices, guest);
   // libvirt refuses a boot order of devices beside one of kinds.
   const ordersBoot = spec.xml === undefined;
   const addDisk = (device: string, bus: string, bootOrder?: number) => {
@@ -63,16 +72,45 @@ export function macAddresses(domain: Tag): string[] {
   return cards.map((card) => String(card.one("mac")?.attributes.address).toLowerCase());
 }
 
-/** A clone would write to the disks of its original. */
-function requireOwnDisks(devices: Tag, guest: DomainGuest): void {
-  const isVolume = (disk: Tag) => diskVolumes(guest).some(({ volume }) => volume === targetOf(disk));
-  const isWritten = (disk: Tag) =>
-    disk.one("source") && disk.attributes.device !== "cdrom" && disk.all("readonly", "shareable").length === 0;
-  const disk = devices.all("disk").find((each) => isWritten(each) && !isVolume(each));
-  if (disk !== undefined)
+/** A clone would write to the data of its original. A device of the host may be a disk, or the controller of one. */
+function requireOwnData(devices: Tag, guest: DomainGuest): void {
+  const shared = [...devices.all("disk", "filesystem").filter(isWritten), ...devices.all("hostdev")];
+  const device = shared.find((each) => !isVolume(each, guest));
+  if (device !== undefined)
     throw invalid(
-      `guest "${guest.name}" is a clone, and would write to the disk ${targetOf(disk)} of ${guest.spec.xml}, which is no volume; name a file without that disk in machine.xml`,
+      `guest "${guest.name}" is a clone, and would write to the ${labelOf(device)} of ${guest.spec.xml}, which is no volume; name a file without it in machine.xml`,
     );
+}
+
+function labelOf(device: Tag): string {
+  if (device.name === "disk") return `disk ${targetOf(device)}`;
+  const address = (device.one("source")?.all() ?? []).flatMap(({ attributes }) => Object.entries(attributes));
+  const kind = device.one("target")?.attributes.dir ?? device.attributes.type;
+  return [`<${device.name}>`, kind, ...address.map((pair) => pair.join("="))].join(" ");
+}
+
+/** Otherwise an idle volume is replicated in place of the system. A volume that is merely the first may be meant for data. */
+function requireBootVolume(devices: Tag, guest: DomainGuest): void {
+  const { name, spec } = guest;
+  const [{ volume = "", bootOrder = undefined } = {}] = bootVolumes(guest);
+  const isMeant = spec.image !== undefined || bootOrder !== undefined || /^root(fs)?$/.test(volume);
+  if (!isMeant || devices.all("disk").some((each) => targetOf(each) === volume)) return;
+  const orderOf = (device: Tag) => Number(device.one("boot")?.attributes.order ?? Number.MAX_SAFE_INTEGER);
+  const [first] = [...devices.all("disk"), ...devices.all("hostdev", "interface")]
+    .filter(({ attributes: { device } }) => device !== "cdrom" && device !== "floppy")
+    .sort((a, b) => orderOf(a) - orderOf(b));
+  if (first?.name === "disk" && first.attributes.type !== "network" && isWritten(first) && !isVolume(first, guest))
+    throw invalid(
+      `guest "${name}": ${spec.xml} boots from the host's ${labelOf(first)}, which is not replicated, and not from volume "${volume}"; name the volume ${targetOf(first)}, and import the disk if it has data (kubectl quorate import libvirt)`,
+    );
+}
+
+function isWritten(device: Tag): boolean {
+  return device.one("source") !== undefined && device.attributes.device !== "cdrom" && !device.one("readonly");
+}
+
+function isVolume(device: Tag, guest: DomainGuest): boolean {
+  return diskVolumes(guest).some(({ volume }) => volume === targetOf(device));
 }
 
 function targetOf(disk: Tag): unknown {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { whyNotStartable } from "../../../crds/index.ts";
 import { guestDefinition } from "../index.ts";
-import { macAddresses } from "./domain-devices.ts";
+import { macAddresses, requireMayUseHost } from "./domain-devices.ts";
 import { fillDomain } from "./domain-xml.ts";
 import { parseDomain } from "./xml.ts";
 
@@ -60,6 +60,44 @@ test("a clone writes to no disk that its original has too", () => {
   const disk = (dev: string, more = "") => `<disk type='network'><source/><target dev='${dev}'/>${more}</disk>`;
   assert.throws(() => filled(disk("vdb"), clone), /is a clone, and would write to the disk vdb/);
   assert.deepEqual(filled(disk("vda") + disk("vdb", "<readonly/>"), clone).used, []);
+});
+
+test("a clone gets no shared disk, writable folder or device of its original", () => {
+  const clone = guestWith({}, { source: { snapshotName: "s" } });
+  const folder = (more = "") => `<filesystem><source dir='/srv'/><target dir='films'/>${more}</filesystem>`;
+  for (const [device, named] of [
+    ["<disk><source/><target dev='vdb'/><shareable/></disk>", /the disk vdb of a.xml.*machine.xml/],
+    [folder(), /the <filesystem> films of a.xml.*machine.xml/],
+    ["<hostdev type='pci'><source><address bus='0x03'/></source></hostdev>", /the <hostdev> pci bus=0x03 of a.xml/],
+  ]) {
+    assert.throws(() => filled(device, clone), named);
+    assert.equal(filled(device).used.length, 1);
+  }
+  assert.deepEqual(filled(folder("<readonly/>"), clone).used, ["<filesystem>"]);
+});
+
+test("a domain does not boot from the host's disk while the volume to boot from lies idle", () => {
+  const disk = (dev: string, more = "") => `<disk><source file='/old'/><target dev='${dev}'/>${more}</disk>`;
+  const guest = (volume, machine = {}) =>
+    guestWith(machine, { volumes: [{ name: "vda", storageName: "tank", size: "1Gi", ...volume }] });
+  const [imaged, first] = [guest({}, { image: "debian" }), "<boot order='1'/>"];
+  assert.throws(() => filled(disk("vda"), guest({ name: "root" })), /disk vda.*volume "root".*name the volume vda/);
+  for (const meant of [imaged, guest({ bootOrder: 1 })])
+    assert.throws(() => filled(disk("sdb") + disk("sda", first), meant), /boots from the host's disk sda/);
+  filled(disk("sda"), guest({}));
+  for (const devices of [
+    disk("sda", first) + disk("vda"),
+    disk("sda", "<readonly/>"),
+    `${disk("sda")}<hostdev>${first}</hostdev>`,
+  ])
+    filled(devices, imaged);
+  filled(disk("sda"), imaged, "<os><kernel>/k</kernel></os>");
+});
+
+test("for a disk of the host, a volume is advised before nodeNames", () => {
+  const refusal = (used) => () => requireMayUseHost(guestDefinition(guestWith(), "lab"), used);
+  assert.throws(refusal(["<disk>"]), /takes <disk> from the host; .*<target dev>.*machine.nodeNames/);
+  assert.throws(refusal(["<hostdev>"]), /from the host; list the nodes/);
 });
 
 test("state that would stay on one host is refused, and so is what is no domain", () => {

@@ -16,7 +16,7 @@ import {
   type Tpms,
 } from "../qemu/index.ts";
 import { changeableByOthers } from "../root-only.ts";
-import { macAddresses } from "./domain-devices.ts";
+import { macAddresses, requireMayUseHost } from "./domain-devices.ts";
 import { fillDomain, PLAIN_DOMAIN } from "./domain-xml.ts";
 import { Domain } from "./libvirtd.ts";
 import type { DomainGuest } from "./shape.ts";
@@ -92,10 +92,7 @@ async function planDomain(
       "LiveUnavailable",
       `guest "${name}" was started with another ${spec.xml} than the target has; move it with a restart`,
     );
-  if (hostDevices.length > 0 && !spec.mayUseHost)
-    throw invalid(
-      `guest "${name}": ${spec.xml} takes ${hostDevices.join(", ")} from the host; list the nodes that may give that in machine.nodeNames`,
-    );
+  requireMayUseHost(guest, hostDevices);
   const cpu = domain.one("cpu");
   const cpuModel = ((cpu?.attributes.mode ?? "custom") === "custom" && cpu?.one("model")?.text) || "host";
   const withDigest = { ...guest, spec: { ...spec, started: { xmlDigest } } };
