@@ -43,7 +43,8 @@ export function mountsOf(owner: Owner, storages: Storages): { volumes: Volume[];
       );
     else {
       hostFolders.push({ name, hostPath, mountPath, readOnly: options.flag("ro") || undefined });
-      options.ignore("shared", "replicate", "backup", "acl");
+      options.ignore("shared", "replicate", "backup");
+      if (options.flag("acl") === false) options.note("acl", "not taken over; the folder has the ACLs of its host");
       options.say(`the Cluster allows the host's ${hostPath}. It is in no copy or backup; provide it on every node`);
     }
     taken.add(mountPath);
@@ -73,15 +74,16 @@ function volumeOf(
     options.say(
       `${quoted(file)} is imported from an archive. With the container off: vzdump ${vmid} --stdout >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
+  // Only from within does tar see the container's own ids: below pct mount, the files have the host's.
   else
     options.say(
-      `${quoted(file)} is imported from an archive. With its services stopped: pct exec ${vmid} -- tar -c --numeric-owner --acls --xattrs -C ${shellWord(mountPath)} . >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
+      `${quoted(file)} is imported from an archive. Before you shut the container down, with its services stopped: pct exec ${vmid} -- tar -c --numeric-owner --acls --xattrs -C ${shellWord(mountPath)} . >${image}.tar, then ${uploadCommand(`${image}.tar`, image)}`,
     );
   const bytes = bytesOfSize(options.text("size")) ?? 0;
   const hasSize = bytes > 0 && bytes <= MAX_BYTES;
   if (!hasSize) options.say("it has no limit, and a volume needs one; it gets 1Ti unless you change its size");
-  // Each volume has ACLs.
-  options.ignore("acl");
+  if (options.flag("acl") === false)
+    options.note("acl", "not taken over; each volume has ACLs, so check that its files have none that must not count");
   return {
     ...{ name, storageName: storage.name, size: hasSize ? quantityOf(bytes) : "1Ti", mountPath, image },
     replicate: options.flag("replicate") === false ? false : undefined,

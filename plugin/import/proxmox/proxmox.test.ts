@@ -321,7 +321,7 @@ describe("a tree of version 9", () => {
     told(
       /303.conf:3: dev0/,
       /:6: mp0: left out.*\/etc\/ssl/,
-      /:7: .*pct exec 303/,
+      /:7: .*Before you shut the container down.*pct exec 303/,
       /:9: .*named eth1/,
       /:10: .*clone of/,
     );
@@ -360,6 +360,12 @@ it("a host that is in no cluster is a cluster of one", () => {
     [["pve"], "local-lvm"],
   );
   told(/^corosync.conf:1: there is no such file/, /add a storage named local-lvm/);
+});
+
+it("tells that a volume without ACLs gets them", () => {
+  const withAcl = (acl) => resultOf({ "nodes/a/lxc/200.conf": `rootfs: local:200/a.raw,acl=${acl},size=8G` });
+  withAcl(0).told(/200.conf:1: rootfs acl: not taken over; each volume has ACLs/);
+  assert.doesNotMatch(withAcl(1).text, /rootfs acl/);
 });
 
 it("tells of a disk that two machines have, one too large to upload, and a card without an address", () => {
