@@ -1,4 +1,11 @@
-import { type Guest, isNewestOn, MIGRATIONS, type Migration, type ReplicationJob } from "../../crds/index.ts";
+import {
+  type Guest,
+  isNewestOn,
+  MIGRATIONS,
+  type Migration,
+  RECOVERY_POINTS,
+  type ReplicationJob,
+} from "../../crds/index.ts";
 import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -14,7 +21,7 @@ import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
 import { type MirroredGuests, Reception } from "./reception.ts";
 import type { QuiesceLevel, ReplicationParts } from "./request.ts";
-import { RunsBack } from "./runs-back.ts";
+import { type LeftBehind, RunsBack } from "./runs-back.ts";
 import { type ChannelHandler, startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
 import { withoutPause } from "./without-pause.ts";
@@ -81,7 +88,15 @@ export class NodeReplication {
       clock,
       (guest) => options.isArriving?.(guest) || this.#reception.mirrored?.isBarred(guest) === true,
     );
-    this.#runsBack = new RunsBack((name) => caches.guest(name));
+    this.#runsBack = new RunsBack({
+      ...{ clock, log, storages },
+      guest: (name) => caches.guest(name),
+      pinned: async () => {
+        const { items } = await client.list(RECOVERY_POINTS, { namespace });
+        return items.flatMap(({ spec }) => (spec.expiry === "Never" ? spec.location.branch : []));
+      },
+      onRemoved: () => void this.#reception.branchesKept++,
+    });
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#reception = new Reception({
       ...{ ...options, transport: this.#transport, bandwidth: this.#bandwidth, runsBack: this.#runsBack },
@@ -201,12 +216,15 @@ export class NodeReplication {
     this.#sparedUntil.set(guest, this.#options.clock.elapsedMs() + SPARED_MS);
   }
 
-  /** The guest has left live. @returns false, and never does the work, if no job is going to send to this node */
-  beforeRunBack(guest: Guest, { target, run }: { target: string; run: number }, work: () => Promise<void>): boolean {
-    if (this.#jobTo(target, guest)?.spec.suspend !== false) return false;
+  /** The guest has left live. @returns false, and leaves its disks to the caller, if no job is going to send to this node */
+  beforeRunBack(guest: Guest, behind: LeftBehind): boolean {
+    const { node, guests, storages } = this.#options;
+    // The job may have turned already.
+    if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
     // The run is refused while the guest seems to have a process here.
-    const thenLook = () => work().then(() => this.#options.guests.look());
-    this.#runsBack.expect(vmidOf(guest), { guest: guest.metadata.name, target, run, work: thenLook });
+    const left = () => behind.left().then(() => guests.look());
+    const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
+    this.#runsBack.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
     return true;
   }
 
@@ -305,7 +323,7 @@ export class NodeReplication {
     return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
   }
 
-  /** How often a source has had this agent keep a branch. */
+  /** Grows when a source has had this agent keep a branch, or remove one. */
   get branchesKept(): number {
     return this.#reception.branchesKept;
   }

@@ -67,7 +67,8 @@ export class Reception {
   }
 
   async abortReceives(vmid: number): Promise<void> {
-    await Promise.all([this.#server?.abortReceives(vmid), this.mirrored?.abortReceives(vmid)]);
+    const { runsBack } = this.#options;
+    await Promise.all([this.#server?.abortReceives(vmid), this.mirrored?.abortReceives(vmid), runsBack.forget(vmid)]);
   }
 
   async close(): Promise<void> {
@@ -108,11 +109,14 @@ export class Reception {
       vmidOf: (uid) => admission.vmidOf(uid) ?? this.mirrored?.vmidOf(uid),
       mayList: async (vmid, from) => {
         const verdict = this.mirrored?.mayForward(vmid, from) ?? admission.mayList(vmid, from);
-        if (verdict.allowed) await runsBack.begins(vmid, from);
+        if (verdict.allowed) await runsBack.begins(vmid, from, () => admission.mayReceive(vmid, from).allowed);
         return verdict;
       },
       mayReceive: async (vmid, from) => this.mirrored?.mayForward(vmid, from) ?? admission.mayReceive(vmid, from),
-      onChanged: (vmid) => this.mirrored?.onReceived(vmid),
+      onChanged: (vmid) => {
+        this.mirrored?.onReceived(vmid);
+        void runsBack.received(vmid);
+      },
       hasFileSystems: (vmid) => admission.hasFileSystems(vmid) || this.mirrored?.hasFileSystems(vmid) === true,
       sharedLimit: (address) => bandwidth.receivingAt(address),
       report: this.#options.report,

@@ -1,17 +1,85 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { systemClock } from "../../lib/clock.ts";
 import { RunsBack } from "./runs-back.ts";
 
-test("the disks that a migration has left go only for the run that it began, and once", async () => {
-  let [number, times] = [8, 0];
-  const runs = new RunsBack(() => ({ status: { run: { number } } }));
-  runs.expect(100, { guest: "web1", target: "n2", run: 7, work: async () => void times++ });
-  await runs.begins(100, "n2");
-  number = 7;
-  await runs.begins(100, "n3");
-  await runs.begins(101, "n2");
-  assert.equal(times, 0);
-  await Promise.all([runs.begins(100, "n2"), runs.begins(100, "n2")]);
-  await runs.begins(100, "n2");
-  assert.equal(times, 1);
+/** The guest has gone to n2 as run 7, and has left two disks. */
+function leftBehind() {
+  const disk = () => ({ stamp: { run: 6 }, versions: [{ id: "moved", job: "100-2", stamp: { run: 6 } }] });
+  const world = { run: 7, mayChange: true, disks: { root: disk(), data: disk() }, kept: [], pinned: [], fails: "" };
+  const driver = {
+    inspect: async ([{ volume }]) => [world.disks[volume]],
+    replication: {
+      branchOff: async ({ volume }, job) => {
+        assert.notEqual(volume, world.fails);
+        world.disks[volume].replicaOf = job;
+        world.kept.push(volume);
+        return volume;
+      },
+    },
+    branches: {
+      list: async () => world.kept.map((name) => ({ name })),
+      destroy: async (name) => world.kept.splice(world.kept.indexOf(name), 1),
+    },
+  };
+  const runs = new RunsBack({
+    ...{ clock: systemClock, log: { warn: assert.fail }, storages: { of: () => driver }, onRemoved() {} },
+    guest: () => ({ status: { run: { number: world.run } } }),
+    pinned: async () => world.pinned,
+  });
+  runs.expect(100, {
+    ...{ guest: "web1", target: "n2", run: 7, replicated: ["root", "data"], left: async () => {} },
+    volumes: ["root", "data"].map((volume) => ({ vmid: 100, volume, storage: "tank" })),
+    versions: { root: "moved", data: "moved" },
+  });
+  const arrives = (volume, run = 7) => {
+    world.disks[volume].versions.push({ id: "back", job: "100-2", stamp: { run } });
+    return runs.received(100);
+  };
+  return { world, runs, arrives, lists: (from = "n2") => runs.begins(100, from, () => world.mayChange) };
+}
+
+test("the disks that a migration has left are branches until all volumes of its run have come back", async () => {
+  const { world, lists, arrives } = leftBehind();
+  await lists("n3");
+  assert.deepEqual(world.kept, []);
+  await Promise.all([lists(), lists()]);
+  await arrives("root");
+  await lists();
+  assert.deepEqual(world.kept, ["root", "data"]);
+  await arrives("data");
+  assert.deepEqual(world.kept, []);
 });
+
+test("the branches stay for data of a later run, and for a person", async () => {
+  const { world, lists, arrives } = leftBehind();
+  await lists();
+  for (const volume of ["root", "data"]) await arrives(volume, 8);
+  assert.deepEqual(world.kept, ["root", "data"]);
+  world.pinned = ["data"];
+  for (const volume of ["root", "data"]) await arrives(volume);
+  assert.deepEqual(world.kept, ["data"]);
+});
+
+test("no run begins until all disks are copies", async () => {
+  const { world, lists } = leftBehind();
+  world.fails = "data";
+  await assert.rejects(lists());
+  world.fails = "";
+  await lists();
+  assert.deepEqual(world.kept, ["root", "data"]);
+});
+
+for (const [when, happen] of Object.entries({
+  "the guest is in a later run": ({ world }) => (world.run = 8),
+  "the guest may run here": ({ world }) => (world.mayChange = false),
+  "the guest was started here": ({ runs }) => runs.forget(100),
+  "one records a later run": ({ world }) => (world.disks.data.stamp.run = 8),
+  "one has a later snapshot": ({ world }) => world.disks.data.versions.push({ id: "later", job: "100-3" }),
+}))
+  test(`no disk is touched when ${when}`, async () => {
+    const scene = leftBehind();
+    await happen(scene);
+    await scene.lists();
+    assert.deepEqual(scene.world.kept, []);
+  });

@@ -1,35 +1,129 @@
 import type { Guest } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
+import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
+import type { Storages, VolumeRef, VolumeState } from "../storage/index.ts";
+import { Turns } from "../turns.ts";
 
-interface Expected {
-  readonly guest: string;
+/** What a guest has left on this node when it migrated live. */
+export interface LeftBehind {
   /** The guest's new node, and the run that it began there. */
   readonly target: string;
   readonly run: number;
-  readonly work: () => Promise<void>;
-  done?: Promise<void>;
+  readonly volumes: readonly VolumeRef[];
+  /** The ids of the migration's snapshots, by volume. */
+  readonly versions: Readonly<Record<string, string>>;
+  /** Resolves when the migration has ended the guest's process here. */
+  readonly left: () => Promise<void>;
 }
 
-/** What this node does when the first run comes back from where a guest has migrated live. An agent that restarts forgets it. */
-export class RunsBack {
-  readonly #guest: (name: string) => Guest | undefined;
-  /** By vmid. */
-  readonly #expected = new Map<number, Expected>();
+interface Expected extends LeftBehind {
+  readonly guest: string;
+  /** The volumes that a job sends. */
+  readonly replicated: readonly string[];
+}
 
-  constructor(guest: (name: string) => Guest | undefined) {
-    this.#guest = guest;
+interface Pending extends Expected {
+  readonly branches: { readonly storage: string; readonly name: string }[];
+  areCopies?: true;
+}
+
+interface RunsBackOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly storages: Pick<Storages, "of">;
+  readonly guest: (name: string) => Guest | undefined;
+  /** The branches of this node that a person wants to keep. */
+  readonly pinned: () => Promise<readonly string[]>;
+  readonly onRemoved: () => void;
+}
+
+/**
+ * The disks that a live migration has left must go back to its snapshot before the first run comes back. Their last state stays as branches until
+ * that run has arrived. An agent that restarts forgets them, and they remain as recovery points.
+ */
+export class RunsBack {
+  readonly #options: RunsBackOptions;
+  /** By vmid. */
+  readonly #pending = new Map<number, Pending>();
+  readonly #turns = new Turns();
+
+  constructor(options: RunsBackOptions) {
+    this.#options = options;
   }
 
   expect(vmid: number, expected: Expected): void {
-    this.#expected.set(vmid, expected);
+    this.#pending.set(vmid, { ...expected, branches: [] });
   }
 
-  /** The guest's owner asks what this node has. In a later run, it may have gone on from an older copy, so nothing is done then. */
-  async begins(vmid: number, from: string): Promise<void> {
-    const expected = this.#expected.get(vmid);
-    if (expected === undefined) return;
-    const run = this.#guest(expected.guest)?.status?.run?.number ?? 0;
-    if (from !== expected.target || run !== expected.run) return;
-    expected.done ??= expected.work().finally(() => this.#expected.delete(vmid));
-    await expected.done;
+  /** The disks are about to be used here. Resolves when nothing changes them any more. */
+  forget(vmid: number): Promise<void> {
+    return this.#inTurn(vmid, async () => void this.#pending.delete(vmid));
+  }
+
+  /**
+   * The guest's owner asks what this node has. In a later run, it may have gone on from an older copy, so nothing is done then.
+   * @param mayChange whether the owner may change the disks here
+   */
+  begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
+    return this.#inTurn(vmid, async (pending) => {
+      const run = this.#options.guest(pending.guest)?.status?.run?.number;
+      if (pending.areCopies || from !== pending.target || run !== pending.run) return;
+      await pending.left();
+      if (mayChange()) await this.#branchOff(vmid, pending);
+    });
+  }
+
+  /** A node has sent something. Removes the branches when all copies have data of the migration's run, which include theirs. Never throws. */
+  received(vmid: number): Promise<void> {
+    return this.#inTurn(vmid, async ({ areCopies, volumes, replicated, run, branches }) => {
+      if (!areCopies) return;
+      const { storages, pinned, onRemoved } = this.#options;
+      const sent = volumes.filter(({ volume }) => replicated.length === 0 || replicated.includes(volume));
+      for (const ref of sent) if (!(await this.#inspect(ref))?.versions.some(({ stamp }) => stamp?.run === run)) return;
+      const wanted = await pinned();
+      this.#pending.delete(vmid);
+      for (const { storage, name } of branches.filter((branch) => !wanted.includes(branch.name))) {
+        const kept = storages.of(storage)?.branches;
+        if ((await kept?.list())?.some((one) => one.name === name && !one.hasForeignData)) await kept?.destroy(name);
+        onRemoved();
+      }
+    }).catch((error: unknown) =>
+      this.#options.log.warn({ vmid }, `the disks from before a live migration are kept: ${classify(error).message}`),
+    );
+  }
+
+  /** All before the first stream: no guest starts from disks beside copies. After a failure, the next request goes on with the rest. */
+  async #branchOff(vmid: number, pending: Pending): Promise<void> {
+    const { storages, clock } = this.#options;
+    const disks = [];
+    for (const ref of pending.volumes) {
+      const state = await this.#inspect(ref);
+      const base = state?.versions.at(-1);
+      // Something has happened to the disks since. The run decides on them as on any others.
+      if (
+        base?.job === undefined ||
+        base.id !== pending.versions[ref.volume] ||
+        (state?.stamp?.run ?? 0) >= pending.run
+      )
+        return void this.#pending.delete(vmid);
+      if (state?.replicaOf === undefined) disks.push({ ref, job: base.job, base });
+    }
+    for (const { ref, job, base } of disks) {
+      const name = await storages.of(ref.storage)?.replication?.branchOff(ref, job, base, clock.wallMs(), true);
+      if (name !== undefined) pending.branches.push({ storage: ref.storage, name });
+    }
+    pending.areCopies = true;
+  }
+
+  async #inspect(ref: VolumeRef): Promise<VolumeState | undefined> {
+    return (await this.#options.storages.of(ref.storage)?.inspect([ref]))?.[0];
+  }
+
+  async #inTurn(vmid: number, work: (pending: Pending) => Promise<void>): Promise<void> {
+    await this.#turns.run(`${vmid}`, async () => {
+      const pending = this.#pending.get(vmid);
+      if (pending !== undefined) await work(pending);
+    });
   }
 }

@@ -119,7 +119,10 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
       return ["Ready", "Replicated"].every((type) => findCondition(snapshot, type)?.status === "True");
     };
     await until("the user's snapshot on all nodes", isWhole);
-    assert.equal(await installed.kubectl(["get", "recoverypoints", "-o", "name"]), "");
+    await until(
+      "no recovery point",
+      async () => (await installed.kubectl(["get", "recoverypoints", "-o", "name"])) === "",
+    );
   }
 
   it("keeps a connection and every record, on btrfs", (t) => moveAround(t, "on-btrfs", "trees"));

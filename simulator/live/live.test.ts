@@ -105,6 +105,41 @@ test("a machine that cannot move live says why, and is restarted only where that
 test("a target that restarts without the API server hears of the handover", () =>
   survives("the target's agent restarts without the API server", "handOver", {}));
 
+const JOB_BACK = { jobs: { node2: { schedule: "daily" } } };
+
+/** The target is lost, after this has happened to the source's link for copies at the handover. */
+async function losesTarget(link) {
+  const ops = [{ op: "transfer.link", node: "node1", ...link }];
+  const steps = {
+    15: [{ op: "migration.at", step: "leave", ops }, move("node2")],
+    25: { op: "node.power", node: "node2", on: false },
+  };
+  const events = await play(steps, { until: 70, guest: { ...JOB_BACK, writes_every: 1 } });
+  assert.deepEqual(violations(events), []);
+  assert.equal(final(events).running_on, "node1");
+  return { record: of(events, "data.start").at(-1).record, branches: final(events).branches };
+}
+
+test("the source's last state stays as branches when the target is lost in the first run back", async () => {
+  assert.equal((await losesTarget({ seconds: 60 })).branches, 2);
+});
+
+if (LONG) {
+  test("the source's last state serves a failover until the first run back begins", async () => {
+    const [before, within] = await Promise.all([losesTarget({ up: false }), losesTarget({ seconds: 60 })]);
+    assert.ok(before.record > within.record);
+    assert.equal(before.branches, 0);
+  });
+
+  test("no branch is left when the first run back has arrived", async () => {
+    for (const writes_every of [1, 1000]) {
+      const steps = { 15: move("node2"), 25: move("node1") };
+      const events = await play(steps, { until: 40, guest: { ...JOB_BACK, writes_every } });
+      assert.deepEqual([violations(events), places(events), final(events).branches], [[], ["node2", "node1"], 0]);
+    }
+  });
+}
+
 const PLANTED = {
   "handover-not-durable": ["the source's agent dies", "leave", /^(guest\.runs-twice|data\.resumed-without)/],
   "complete-not-durable": ["the target's agent dies", "handOver", /^data\./],

@@ -43,7 +43,9 @@ export class MemoryMechanics implements Mechanics {
   readonly #claims = new Map<string, () => void>();
   readonly #receives = new Set<string>();
   readonly #awaited = new Set<string>();
-  readonly #arrived = new Set<string>();
+  /** Their disks become copies as soon as the process has ended. */
+  readonly #unwanted = new Set<string>();
+  readonly #sent = new Map<string, { readonly guest: Guest; readonly versions: Record<string, string> }>();
 
   constructor(options: Options, world: SimulatedGuests, access: PoolAccess) {
     this.#options = options;
@@ -84,8 +86,17 @@ export class MemoryMechanics implements Mechanics {
     for (let ms = REQUEST_MS; answer === undefined || this.#peer(move) !== peer; ms = Math.min(2 * ms, 1000))
       await agent.sleep(ms, signal);
     if (answer.error !== undefined) throw answer.error;
-    if (op === "handOver") this.#arrived.add(move.guest);
+    if (op === "handOver") this.#arrived(move);
     if (op === "complete") await this.#step("completed", move);
+  }
+
+  #arrived(move: Move): void {
+    const { replication, storages } = this.#options;
+    const sent = this.#sent.get(move.guest);
+    if (sent === undefined) return;
+    const left = async () => (this.#sent.get(move.guest) === sent ? this.leave(move) : undefined);
+    const behind = { ...move, volumes: storages.localVolumes(sent.guest), versions: sent.versions, left };
+    if (!replication.beforeRunBack(sent.guest, behind)) this.#unwanted.add(move.guest);
   }
 
   addressesOf(node: string): readonly string[] {
@@ -109,6 +120,8 @@ export class MemoryMechanics implements Mechanics {
     onProgress({ phase: "Disks", bytes: 0, total: MEMORY_ROUNDS * ROUND_BYTES });
     if (disks.writers.has(move.guest))
       await replication.sendRunning(guest, move.target, signal, { way: {}, onBytes: () => undefined });
+    const versions = this.#volumes(move).map(({ id, snapshots }) => [id.volume, snapshots.at(-1)?.id]);
+    this.#sent.set(move.guest, { guest, versions: Object.fromEntries(versions) });
     await prepare(null);
     await this.#step("memory", move);
     for (let round = 1; round <= MEMORY_ROUNDS; round += 1) {
@@ -135,7 +148,7 @@ export class MemoryMechanics implements Mechanics {
     await this.#step("leave", move);
     this.#end(move);
     const { pool } = this.#access;
-    if (this.#arrived.delete(move.guest) && pool.state === "Available")
+    if (this.#unwanted.delete(move.guest) && pool.state === "Available")
       for (const volume of this.#volumes(move)) {
         const { content, id } = volume;
         const newest = volume.snapshots.at(-1);
@@ -226,6 +239,7 @@ export class MemoryMechanics implements Mechanics {
   #release({ guest }: Move): void {
     this.#claims.get(guest)?.();
     this.#claims.delete(guest);
+    this.#sent.delete(guest);
   }
 
   #requireStream(move: Move): void {

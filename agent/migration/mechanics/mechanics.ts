@@ -108,14 +108,13 @@ export class HostMechanics implements Mechanics {
     await inventory.flush();
   }
 
-  /**
-   * The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run comes back. They must become
-   * copies before that, or it would keep them as a branch.
-   */
+  /** The target runs the guest. The disks here have all that it wrote before, and serve a failover until the first run comes back. */
   #arrived(move: Move, sending: Sending): void {
-    const { guest, copied } = sending.sender;
-    const work = () => this.leave(move).then(() => this.#becomeCopies(move, copied));
-    sending.unwanted = this.#options.replication.beforeRunBack(guest, move, work) ? [] : copied;
+    const { guest, copied: volumes, versions } = sending.sender;
+    // Once it has left, a process here is of another run.
+    const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
+    const behind = { target: move.target, run: move.run, volumes, versions, left };
+    sending.unwanted = this.#options.replication.beforeRunBack(guest, behind) ? [] : volumes;
   }
 
   async #becomeCopies({ guest }: Move, volumes: readonly VolumeRef[]): Promise<void> {

@@ -17,6 +17,8 @@ export class Sender {
   readonly guest: Guest;
   /** The volumes that its replication run has sent. */
   copied: readonly VolumeRef[] = [];
+  /** The ids of the snapshots of that run, by volume. */
+  versions: Setup["versions"] = {};
   readonly #parts: LiveParts;
   readonly #move: Move;
   readonly #options: SendOptions;
@@ -71,13 +73,12 @@ export class Sender {
     };
     await this.#claim(signal);
     reached("claimed");
-    const { source: begun, versions } = await this.#begin(key, signal);
-    using source = begun;
+    using source = await this.#begin(key, signal);
     const { machine } = source;
     reached("replicated");
     await drivers.live.reserve(key);
     const seed = machine.sizes.seed === undefined ? undefined : await media.seeds.read(key.name);
-    const setup: Setup = { machine, versions, seed: seed && gzipSync(seed).toString("base64") };
+    const setup: Setup = { machine, versions: this.versions, seed: seed && gzipSync(seed).toString("base64") };
     const [cached] = await Promise.all([this.#cachedDisks(machine), this.#options.prepare(setup)]);
     // QEMU flushes them itself, and hears of their errors.
     keepFlushed(this.#parts, cached, AbortSignal.any([signal, this.#paused.signal])).catch(() => {});
@@ -113,10 +114,10 @@ export class Sender {
       const source = held.use(await drivers.live.begin(key, carried, signal));
       this.copied = carried(source.machine).copied;
       const beganAt = clock.elapsedMs();
-      const versions = await this.#replicate(source.machine, signal);
+      this.versions = await this.#replicate(source.machine, signal);
       if (run < MOST_RUNS && clock.elapsedMs() - beganAt > LONG_RUN_MS) continue;
       held.move();
-      return { source, versions };
+      return source;
     }
   }
 
