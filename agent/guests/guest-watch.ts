@@ -163,6 +163,11 @@ export class GuestWatch {
     }
   }
 
+  /** The guest may come to run here without a start. Then this host's record of its volumes counts, so that must not be of an earlier run. */
+  mayArrive(guest: Guest): Promise<void> {
+    return this.#options.memory.update(guest);
+  }
+
   /**
    * Writes that the newest data of a stopped guest are on this node. Fails if the Guest has changed.
    * @param changes its disks are about to be changed, so that its copies are no longer current

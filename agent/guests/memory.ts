@@ -13,7 +13,7 @@ export interface GuestMemory {
   readonly vmid: number;
   /** The uids of the Guest objects that it ran for, the latest first. */
   readonly uids: readonly string[];
-  /** As in `Guest.status.volumes` since its last start here. Absent: not known. */
+  /** As in `Guest.status.volumes` at its last start here, or its last live migration to this host. Absent: not known. */
   readonly volumes?: readonly GuestVolumeStatus[];
   /** See `templateRecord`. */
   readonly template?: string;
@@ -84,6 +84,11 @@ export class HostMemory {
     if (memory === undefined || JSON.stringify(memory) === JSON.stringify(await this.#read(memory.guest))) return;
     await remember(this.#host, this.#namespace, memory);
     this.#known.set(memory.guest, memory);
+  }
+
+  /** The guest runs elsewhere, so its status knows best. A host on which it never ran gets no record. */
+  async update(guest: Guest): Promise<void> {
+    if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
   }
 
   /** A removal without a uid is of disks that record none. */

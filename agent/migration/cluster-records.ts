@@ -24,7 +24,7 @@ import type { Limits, Move } from "./types.ts";
 export interface ClusterRecordsOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
     Pick<Records, "announce"> {
-  readonly guests: Pick<GuestWatch, "look" | "running">;
+  readonly guests: Pick<GuestWatch, "look" | "running" | "mayArrive">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
   /** From a cache. */
   readonly migration: (uid: string) => Migration | undefined;
@@ -43,6 +43,7 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
     announce,
     refresh: () => guests.look(),
     hasProcess: (name) => guests.running(name) !== false,
+    mayArrive: (guest) => guests.mayArrive(guest),
     guest: (name) => caches.guest(name),
     hindrance: (move) => hindrance(move, options),
     readGuest: (name) => client.get(GUESTS, { namespace, name }),

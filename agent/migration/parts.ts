@@ -14,6 +14,8 @@ export interface Records {
   refresh(): Promise<void>;
   /** As the host said last. True if that is not known. */
   hasProcess(guest: string): boolean;
+  /** See `GuestWatch.mayArrive`. */
+  mayArrive(guest: Guest): Promise<void>;
   /** With quorum, as are all of the following. */
   readGuest(name: string): Promise<Guest | undefined>;
   /** Fails if the Guest has changed. */

@@ -67,6 +67,7 @@ export class Target {
     // Announce, then read: whoever starts the guest later sees this node's Lease.
     await records.announce(new AbortController().signal);
     const admitted = await records.admit(move);
+    await records.mayArrive(admitted);
     await this.#waitFor(mark, mechanics.receive(move, admitted, setup));
     await records.refresh();
     this.#receiving.add(mark);
