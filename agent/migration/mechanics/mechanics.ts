@@ -115,6 +115,7 @@ export class HostMechanics implements Mechanics {
     const left = async () => (this.#sending.get(move.guest) === sending ? this.leave(move) : undefined);
     const behind = { target: move.target, run: move.run, volumes, versions, left };
     sending.unwanted = this.#options.replication.beforeRunBack(guest, behind) ? [] : volumes;
+    sending.sender.logFigures();
   }
 
   async #becomeCopies({ guest }: Move, volumes: readonly VolumeRef[]): Promise<void> {

@@ -26,6 +26,7 @@ export class Sender {
   readonly #paused = new AbortController();
   #release = () => {};
   readonly #bytes = { run: 0, mirrors: 0, memory: 0 };
+  readonly #afterMs: Record<string, number> = {};
   #pausedAt: number | undefined;
 
   constructor(parts: LiveParts, move: Move, guest: Guest, options: SendOptions) {
@@ -63,13 +64,19 @@ export class Sender {
     this.#release();
   }
 
+  /** Call it when the guest runs again. */
+  logFigures(): void {
+    const { guest, target } = this.#move;
+    this.#parts.log.info({ guest, target, bytes: this.#bytes, afterMs: this.#afterMs }, "disks and memory are sent");
+  }
+
   async #send(signal: AbortSignal): Promise<void> {
-    const { namespace, drivers, media, clock, log } = this.#parts;
+    const { namespace, drivers, media, clock } = this.#parts;
     const { downtimeMs } = this.#options.limits;
     const key = { namespace, name: this.#move.guest };
-    const [beganAt, afterMs] = [clock.elapsedMs(), {} as Record<string, number>];
+    const beganAt = clock.elapsedMs();
     const reached = (step: string) => {
-      afterMs[step] = Math.round(clock.elapsedMs() - beganAt);
+      this.#afterMs[step] = Math.round(clock.elapsedMs() - beganAt);
     };
     await this.#claim(signal);
     reached("claimed");
@@ -102,7 +109,6 @@ export class Sender {
       .finally(() => done.abort());
     this.#tell("Switchover", 0);
     reached("sent");
-    log.info({ guest: key.name, target: this.#move.target, bytes: this.#bytes, afterMs }, "disks and memory are sent");
   }
 
   /** A failover during the migration goes on from the snapshot of its last run. So a long run is followed by a shorter one. */

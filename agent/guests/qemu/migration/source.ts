@@ -73,7 +73,12 @@ export class MigrationSource implements Disposable {
     await qmp.until(async () => (await this.#steer("Disks", memoryBytes, options)) && allAre(qmp, "ready"), signal);
 
     await requireRunning(qmp);
-    qmp.onEvent = ({ event }) => event === "STOP" && onStop();
+    let isPaused = false;
+    qmp.onEvent = ({ event }) => {
+      if (event !== "STOP") return;
+      isPaused = true;
+      onStop();
+    };
     await qmp.enable("events", "pause-before-switchover", "auto-converge");
     let limit = memoryDowntimeMs(downtimeMs, 0);
     await qmp.run("migrate-set-parameters", { "downtime-limit": limit, "max-bandwidth": UNLIMITED });
@@ -85,6 +90,8 @@ export class MigrationSource implements Disposable {
     await qmp.until(async () => {
       const { status, ram } = await this.#migration();
       if (status === "pre-switchover") return true;
+      // Each further question would add to the downtime.
+      if (isPaused) return false;
       const before = limit;
       limit = memoryDowntimeMs(downtimeMs, ram?.["dirty-sync-count"] ?? 0);
       if (limit !== before) await qmp.run("migrate-set-parameters", { "downtime-limit": limit });
