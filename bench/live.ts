@@ -28,6 +28,8 @@ interface Result {
   readonly way: string;
   readonly seconds: number;
   readonly downtimeMs: number;
+  /** `status.downtimeMilliseconds` of a live Migration. */
+  readonly reportedMs?: number | undefined;
   readonly linkBytes: number;
   readonly memoryBytes: number;
 }
@@ -100,22 +102,23 @@ async function round(bench: Bench): Promise<Result[]> {
     volumes.map((folder) => `${folder}/live/disk.raw`),
     mac,
   );
-  const figures = await measure(bench, () => migrateDomain(...hosts));
+  const figures = await measure(bench, () => migrateDomain(...hosts).then(() => ({})));
   results.push({ way: VIRSH, ...figures, memoryBytes: await endDomain(hosts[1]) });
   await installed.plugin("start", GUEST);
   for (const result of results) progress(JSON.stringify(result));
   return results;
 }
 
-async function migrate({ installed, hosts: [, to] }: Bench, spec: Partial<MigrationSpec>): Promise<void> {
+async function migrate({ installed, hosts: [, to] }: Bench, spec: Partial<MigrationSpec>) {
   const way = { type: "Insecure", network: NETWORK } as const;
   const name = await beginMove(installed, { guestName: GUEST, targetNodeName: to.name, ...way, ...spec });
   const ended = await untilMoveEnds(installed, name);
   if (ended.status?.state !== "Succeeded") throw new Error(findCondition(ended, "Succeeded")?.message);
+  return { reportedMs: ended.status.downtimeMilliseconds };
 }
 
 /** Meanwhile the guest writes records, and is pinged. */
-async function measure({ installed: { lab }, address, hosts }: Bench, move: () => Promise<void>) {
+async function measure({ installed: { lab }, address, hosts }: Bench, move: () => Promise<Pick<Result, "reportedMs">>) {
   const sent = async () => Number(await hosts[0].output("cat", ["/sys/class/net/eth0/statistics/tx_bytes"]));
   // What an earlier move has left in the page cache must not slow this one down.
   for (const host of hosts) await host.run("btrfs", ["filesystem", "sync", "/srv/btrfs"], PATIENT);
@@ -125,10 +128,10 @@ async function measure({ installed: { lab }, address, hosts }: Bench, move: () =
   const before = await sent();
   await pings.longestGap();
   const began = clock.elapsedMs();
-  await move();
+  const reported = await move();
   const seconds = (clock.elapsedMs() - began) / 1000;
   const linkBytes = (await sent()) - before;
-  return { seconds, downtimeMs: await pings.longestGap(), linkBytes };
+  return { seconds, downtimeMs: await pings.longestGap(), linkBytes, ...reported };
 }
 
 /** By the last move, from the log of its source. */
@@ -143,6 +146,10 @@ function print(title: string, results: readonly Result[]): void {
   const ways = Map.groupBy(results, ({ way }) => way);
   const of = (way: string, figure: (result: Result) => number) => median((ways.get(way) ?? []).map(figure));
   const seconds = (way: string) => of(way, (result) => result.seconds);
+  const reported = (way: string) => {
+    const all = (ways.get(way) ?? []).flatMap(({ reportedMs }) => reportedMs ?? []);
+    return all.length === 0 ? "" : number(median(all), 0);
+  };
   const rows = [...ways.keys()].map((way) => [
     way,
     number(seconds(way)),
@@ -151,8 +158,13 @@ function print(title: string, results: readonly Result[]): void {
       of(way, ({ downtimeMs }) => downtimeMs),
       0,
     ),
+    reported(way),
     number(of(way, ({ linkBytes }) => linkBytes) / 2 ** 20),
     number(of(way, ({ linkBytes, memoryBytes }) => linkBytes - memoryBytes) / 2 ** 20),
   ]);
-  printTable(title, ["", "seconds", "of virsh's", "ms without a ping", "MiB on the link", "of these for disks"], rows);
+  printTable(
+    title,
+    ["", "seconds", "of virsh's", "ms without a ping", "ms in the status", "MiB on the link", "of these for disks"],
+    rows,
+  );
 }
