@@ -195,7 +195,8 @@ export function guestParts(given: PartsOptions & Replaced, parts: HostParts): Gu
   const moves = liveMoves(given, parts, { ...others, storages, drivers, media, replication, guests, inventory });
   // Branches are made when a copy is received, and when a guest starts from copies.
   const news = () => [replication.branchesKept, snapshots.restores(), guests.here()];
-  const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news });
+  const standbys = () => mirrors?.standbyUids() ?? [];
+  const recoveryPoints = new RecoveryPoints({ ...options, events, caches, storages, owner, news, standbys });
   const made = { health, load, guests, replication, owner, inventory, recoveryPoints, snapshots, moves, mirrors };
   return { ...others, storages, drivers, media, ...made, sleep: sleepWatch(given, parts, drivers) };
 }

@@ -115,6 +115,12 @@ export class NodeMirrors {
     await Promise.all([this.#peers.stop(), this.#mirrors.stop()]);
   }
 
+  /** The uids on the volumes of standby copies whose peer is the primary. */
+  standbyUids(): string[] {
+    const isFollowing = (mirror: GuestMirror) => receives(mirror) && mirror.status?.peer?.role === "Primary";
+    return this.#parts.mirrors().filter(isFollowing).map(volumeUidOf);
+  }
+
   /** The objects may be lost, or from a backup. @throws StartRefused if the guest's volumes here know that it may run at the peer */
   async requireDisks(guest: Guest): Promise<void> {
     const { client, storages, namespace, node } = this.#parts;

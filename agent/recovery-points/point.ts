@@ -28,6 +28,8 @@ export interface Point extends Found {
   readonly isPinned: boolean;
   /** This host still has the volume that it parted from. */
   readonly hasVolume: boolean;
+  /** Its guest runs at a peer, which needs no Guest here. */
+  readonly isOfStandby: boolean;
 }
 
 /** What came of `spec.state`. */
@@ -76,10 +78,12 @@ export function exemption({
   guest,
   isPinned,
   hasVolume,
+  isOfStandby,
 }: Point): Pick<Finding, "reason" | "message"> | undefined {
   if (isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
   if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
-  if (guest === undefined) return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
+  if (guest === undefined && !isOfStandby)
+    return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
   if (!hasVolume) return { reason: "VolumeGone", message: "this node has nothing else of the volume" };
   if (branch.hasForeignData) return { reason: "ForeignData", message: "it holds something that Quorate did not make" };
   return undefined;

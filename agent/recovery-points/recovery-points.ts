@@ -50,6 +50,8 @@ export interface RecoveryPointsOptions extends PromoteParts {
   readonly storages: Pick<Storages, "of">;
   /** Anything that is different when a branch may have been made. */
   readonly news: () => unknown;
+  /** The uids on the volumes of standby copies whose peer is the primary [none]. */
+  readonly standbys?: () => readonly string[];
 }
 
 const EVERY_MS = 600_000;
@@ -91,7 +93,14 @@ export class RecoveryPoints {
     if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
     const wishes = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
     const asked = inspections(caches.jobs(), node, clock.wallMs());
-    const what = JSON.stringify([wishes, asked, spec.storages, spec.recoveryPoints, news()]);
+    const what = JSON.stringify([
+      wishes,
+      asked,
+      spec.storages,
+      spec.recoveryPoints,
+      news(),
+      this.#options.standbys?.(),
+    ]);
     if (!caches.readable || (!this.#again.isDue(what) && clock.elapsedMs() < this.#retryAt)) return;
     this.#again.foundSo(what);
     this.#retryAt = Number.POSITIVE_INFINITY;
@@ -156,7 +165,8 @@ export class RecoveryPoints {
       if (!isPinned) await host.removeFile(pinOf(found));
       else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
       const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, branch.volume));
-      points.push({ ...found, object, isPinned, hasVolume });
+      const isOfStandby = this.#options.standbys?.().includes(branch.guest ?? "") === true;
+      points.push({ ...found, object, isPinned, hasVolume, isOfStandby });
     }
     return points;
   }

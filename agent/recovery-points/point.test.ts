@@ -1,0 +1,11 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { exemption } from "./point.ts";
+
+test("a point without a Guest expires only beside a standby copy", () => {
+  const point = { object: { spec: { state: "Kept" } }, branch: {}, hasVolume: true };
+  const reasons = [{}, { isOfStandby: true }, { isOfStandby: true, hasVolume: false }].map(
+    (more) => exemption({ ...point, ...more })?.reason,
+  );
+  assert.deepEqual(reasons, ["GuestGone", undefined, "VolumeGone"]);
+});
