@@ -16,6 +16,10 @@ export const MIRROR_PORT = 8474;
 
 /** Annotation of a mirrored Guest: `spec.id` of its GuestMirror. While it is there, the guest starts only as that record allows. */
 export const MIRROR_ANNOTATION = "quorate.dev/mirror";
+/** Annotation of a Guest whose mirror has ended while this site was its primary: `<spec.id>/<epoch>`. The disks forget the epoch with the mirror's snapshots. */
+export const MIRROR_ENDED_ANNOTATION = "quorate.dev/mirror-ended";
+/** Annotation of a Promotion that has begun: its uid. With another uid, the object is from a backup. */
+export const PROMOTION_ANNOTATION = "quorate.dev/promotion";
 /** Annotation of a GuestMirror: a person confirms that the peer does not run the guest. The value is `status.contactRequest`, so that it counts once. */
 export const WITHOUT_PEER_ANNOTATION = "quorate.dev/without-peer";
 

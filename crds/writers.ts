@@ -5,7 +5,7 @@
 
 import { BACKUP_IN_USE_LABEL, RESTORE_ANNOTATION } from "./backups.ts";
 import { REQUEST_ANNOTATION } from "./lifecycle.ts";
-import { INSTANCE_ID_ANNOTATION, MIRROR_ANNOTATION } from "./mirrors.ts";
+import { INSTANCE_ID_ANNOTATION, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION, PROMOTION_ANNOTATION } from "./mirrors.ts";
 import {
   HOST_OFF_ANNOTATION,
   POLICY_LABEL,
@@ -342,11 +342,11 @@ export const WRITERS: readonly Writer[] = [
     owns: status("peer", "sent", "transfer", "nodes"),
     creates: true,
   },
-  { kind: "Promotion", ...MIRRORS, owns: ["status"] },
+  { kind: "Promotion", ...MIRRORS, owns: [annotation(PROMOTION_ANNOTATION), "status"] },
   {
     kind: "Guest",
     ...MIRRORS,
-    owns: [annotation(MIRROR_ANNOTATION)],
+    owns: [annotation(MIRROR_ANNOTATION), annotation(MIRROR_ENDED_ANNOTATION)],
     sets: [
       "spec",
       "metadata.labels",

@@ -8,6 +8,7 @@ import {
   type PeerStatement,
   type Statement,
   statementOf,
+  uidsOf,
 } from "../../crds/index.ts";
 import { ConflictError, create, execute, patch, rfc3339 } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -47,8 +48,9 @@ const told = record({
   /** Absent if the asker knows it, or if the answer is full. */
   statement: optional(statement),
 });
-const question = record({ known: list(text) });
-const answer = record({ guests: list(told) });
+/** `ended`: ids of the asker's records that the last answer lacked. `running`: those of them whose guests run without a record. */
+const question = record({ known: list(text), ended: optional(list(text)) });
+const answer = record({ guests: list(told), running: optional(list(text)) });
 
 type Told = Of<typeof told>;
 
@@ -69,7 +71,8 @@ export class Exchange {
   /** From a read with quorum that began after the question. So an answer is never older than its question. */
   async answer(body: unknown): Promise<Of<typeof answer>> {
     const { client, namespace, caches } = this.#parts;
-    const known = new Set(question(body, "question").known);
+    const asked = question(body, "question");
+    const known = new Set(asked.known);
     const { items } = await client.list(GUEST_MIRRORS, { namespace });
     let bytes = 0;
     const guests = this.#ofPeer(items).map((mirror): Told => {
@@ -83,7 +86,8 @@ export class Exchange {
       bytes += Buffer.byteLength(json);
       return { ...about, digest, statement };
     });
-    return { guests };
+    const uids = new Set(caches.guests().flatMap((guest) => (guest.status?.state === "Running" ? uidsOf(guest) : [])));
+    return { guests, running: asked.ended?.filter((id) => uids.has(id)) ?? [] };
   }
 
   /**
@@ -97,7 +101,8 @@ export class Exchange {
     const known = [...this.#heard.values()].flatMap((one) =>
       one.statement || !isOfUse(one) ? (one.digest ?? []) : [],
     );
-    const { guests } = answer(await link.ask("statements", { known }), "answer");
+    const ended = before.flatMap(({ metadata, spec }) => (this.#heard.has(metadata.name) ? [] : spec.id));
+    const { guests, running = [] } = answer(await link.ask("statements", { known, ended }), "answer");
     const earlier = this.#heard;
     const complete = ({ statement, ...one }: Told): Told => {
       const same = earlier.get(one.name);
@@ -111,7 +116,12 @@ export class Exchange {
       if (error instanceof ConflictError) again = true;
       else refusal ??= new QuorateError(classify(error), `guest "${name}": ${classify(error).message}`);
     };
-    for (const mirror of before) await this.#record(mirror).catch(failed(mirror.metadata.name));
+    for (const mirror of before) {
+      const { metadata, spec } = mirror;
+      // Its record is gone since the last answer, so the peer was not asked whether it runs.
+      if (!this.#heard.has(metadata.name) && !ended.includes(spec.id)) again = true;
+      else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
+    }
     let room = MOST_GUESTS - before.length;
     for (const one of this.#heard.values()) {
       if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
@@ -121,13 +131,15 @@ export class Exchange {
     return again;
   }
 
-  async #record(mirror: GuestMirror): Promise<void> {
+  async #record(mirror: GuestMirror, runsWithoutRecord: boolean): Promise<void> {
     const { client, clock, node } = this.#parts;
     const { metadata, spec, status = {} } = mirror;
     const heard = this.#heard.get(metadata.name);
     const isOther = heard !== undefined && heard.id !== spec.id;
     const said =
-      heard === undefined || isOther ? withoutRecord(status.peer) : (heard.statement as Statement | undefined);
+      heard === undefined || isOther
+        ? withoutRecord(runsWithoutRecord, status.peer)
+        : (heard.statement as Statement | undefined);
     if (said === undefined) return;
     const { snapshotName } = said;
     const now = {
@@ -167,9 +179,10 @@ export class Exchange {
 }
 
 /** The peer has no record of the guest. Its definition stays, so that the copy can still be promoted. */
-function withoutRecord({ definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
+function withoutRecord(running: boolean, { definition, settings, mirrorName }: Partial<PeerStatement> = {}): Statement {
   return {
     epoch: 0,
+    ...(running && { running }),
     ...(definition && { definition }),
     ...(settings && { settings }),
     ...(mirrorName && { mirrorName }),

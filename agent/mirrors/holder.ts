@@ -156,7 +156,10 @@ export class Holder {
     if (role === "Primary" && phase === "Promoting") {
       if (held.length > 0 && held.every(isOwn) && !isBehind) return false;
       await this.#forwards.drop((key) => key.startsWith(`${mirror.metadata.name} `));
-      await this.#atRest(mirror, signal, () => activate(volumes, epoch, parts));
+      await this.#atRest(mirror, signal, async () => {
+        await this.#removeUnsent(mirror);
+        await activate(volumes, epoch, parts);
+      });
     } else if (isReleased(mirror) && held.some(isOwn)) {
       await this.#atRest(mirror, signal, async () => release((await heldOf(volumes, parts)).filter(isOwn), parts));
       await recordEpoch(await heldOf(volumes, parts), epoch, parts);
@@ -164,6 +167,18 @@ export class Holder {
     else return false;
     await parts.report();
     return true;
+  }
+
+  /** Volumes that may begin empty are not mirrored. What an earlier stay has left of them does not fit the data that the peer has sent. */
+  async #removeUnsent(mirror: GuestMirror): Promise<void> {
+    const guest = this.#parts.guestOf(mirror);
+    const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
+    for (const { name: volume, storageName, ifMissing } of guest?.spec.volumes ?? []) {
+      const [storage, id] = [this.#parts.storages.of(storageName), { vmid: mirror.status?.vmid ?? 0, volume }];
+      if (ifMissing !== "CreateEmpty" || sent.includes(volume) || storage?.shared !== false) continue;
+      await storage.requireGuest(id, guest?.metadata.uid);
+      await storage.destroy?.(id);
+    }
   }
 
   /** Does the work while nothing else uses the volumes, if a read with quorum still asks for it. */

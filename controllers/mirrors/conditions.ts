@@ -118,7 +118,7 @@ function transferProblem(site: Site, record: GuestMirror): Why | undefined {
       "NotAtPeer",
       role === "Primary"
         ? `the peer has no record of it; is "${metadata.name}" in accept.guestNames of its ClusterPeer?`
-        : "the peer mirrors this guest no more; promote it unplanned, or delete this GuestMirror",
+        : "the peer mirrors this guest no more, and may run it; delete this GuestMirror, or promote it unplanned once it is stopped there",
     ];
   const old = site.alive.find((node) => !link.status?.nodes?.some(({ name }) => name === node));
   if (old !== undefined)

@@ -9,7 +9,9 @@ import {
   isCleared,
   MANAGERS,
   MIRROR_ANNOTATION,
+  MIRROR_ENDED_ANNOTATION,
   MIRRORS,
+  PROMOTION_ANNOTATION,
   PROMOTIONS,
   type PromotedGuest,
   type Promotion,
@@ -45,6 +47,9 @@ export function planSite(
     // One that has begun keeps its guests.
     .sort((a, b) => Number(b.status !== undefined) - Number(a.status !== undefined) || byAge(a, b))
     .map((promotion) => {
+      const { uid = "", annotations = {} } = promotion.metadata;
+      if (promotion.status === undefined && !(PROMOTION_ANNOTATION in annotations))
+        return annotate(PROMOTIONS, promotion, { [PROMOTION_ANNOTATION]: uid });
       const steps: Progress[] =
         promotion.status === undefined
           ? begin(site, promotion, found.invalid, taken).map((entry) => ({ entry }))
@@ -104,7 +109,9 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
   // A guest that is about to be mirrored for the first time is not held while its node looks at its disks.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
   if (guest !== undefined && isHeld && guest.metadata.annotations?.[MIRROR_ANNOTATION] !== record.spec.id)
-    return mark(guest, record.spec.id);
+    return annotate(GUESTS, guest, { [MIRROR_ANNOTATION]: record.spec.id });
+  if (was.phase !== undefined && guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION] !== undefined)
+    return annotate(GUESTS, guest, { [MIRROR_ENDED_ANNOTATION]: null });
   if (metadata.finalizers?.includes(FINALIZER) !== true)
     return setFinalizers(record, [...(metadata.finalizers ?? []), FINALIZER]);
   const next = nextStatus(site, record, given);
@@ -148,8 +155,9 @@ function letGo(site: Site, record: GuestMirror): Work {
   const isFree =
     guest !== undefined && status?.phase === "Active" && isCleared(record, site.cluster, site.overlap.renewed);
   const note = `the mirror of "${metadata.name}" has ended at this site; ${status?.role === "Standby" ? `its copy (vmid ${status.vmid}) stays until kubectl quorate remove destroys it` : "the peer keeps its copy"}`;
+  const ended = { [MIRROR_ANNOTATION]: null, [MIRROR_ENDED_ANNOTATION]: `${record.spec.id}/${status?.epoch}` };
   return inOrder(
-    isFree ? mark(guest, null) : NOTHING,
+    isFree ? annotate(GUESTS, guest, ended) : NOTHING,
     setFinalizers(
       record,
       metadata.finalizers.filter((name) => name !== FINALIZER),
@@ -158,13 +166,8 @@ function letGo(site: Site, record: GuestMirror): Work {
   );
 }
 
-function mark({ metadata }: KubeObject, id: string | null): Write {
-  return patch(
-    GUESTS,
-    metadata,
-    { metadata: { uid: metadata.uid, annotations: { [MIRROR_ANNOTATION]: id } } },
-    MANAGERS.mirrors,
-  );
+function annotate(type: ResourceType, { metadata }: KubeObject, annotations: Record<string, string | null>): Write {
+  return patch(type, metadata, { metadata: { uid: metadata.uid, annotations } }, MANAGERS.mirrors);
 }
 
 export function setFinalizers({ metadata }: GuestMirror, finalizers: readonly string[]): Write {

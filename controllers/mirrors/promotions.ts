@@ -8,6 +8,7 @@ import {
   isInFuture,
   MANAGERS,
   type MirroredDefinition,
+  PROMOTION_ANNOTATION,
   type PromotedGuest,
   type Promotion,
   STORE_WENT_BACK,
@@ -15,7 +16,7 @@ import {
 import { create, rfc3339, type Write } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { counted, listed } from "../counted.ts";
-import { isFresh, type Wish } from "./record.ts";
+import { contactRequest, isFresh, type Wish } from "./record.ts";
 import { guestOf, heldOf, isConnected, peerOf, type Site } from "./site.ts";
 import { isTie } from "./step.ts";
 import { definitionHere, newGuest, preparation } from "./take-over.ts";
@@ -88,6 +89,8 @@ function refusal(
 ): PromotedGuest | undefined {
   const { peerName } = record.spec;
   const createdMs = Date.parse(metadata.creationTimestamp ?? "");
+  if ((metadata.annotations?.[PROMOTION_ANNOTATION] ?? metadata.uid) !== metadata.uid)
+    return failed(entry, "Aborted", "this Promotion was carried out before; create a new one");
   if (site.wallMs - createdMs > PATIENCE_MS)
     return failed(entry, "Aborted", "this Promotion was not begun within ten minutes; create a new one");
   if (spec.type === "Unplanned" && spec.confirmPeerIsOff !== peerName)
@@ -155,6 +158,8 @@ function wait(asked: Case): Progress {
     ? ({
         Stopping: "the peer stops the guest",
         Sending: "the peer sends the rest",
+        Released:
+          "the peer has given the guest up. If this lasts, no host here has its last data: delete this Promotion, and promote it unplanned at the peer",
         Active: "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why",
       }[peer?.phase as string] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
@@ -179,10 +184,12 @@ function seize(asked: Case): Progress {
   const isPeerUp = entry.reason === PEER_ANSWERS;
   const wish = { unplanned: metadata.uid ?? "", isPeerUp };
   const hasAnswered = isFresh(site, record, wish);
-  if (hasAnswered && role === "Standby" && peer?.role === "Primary" && peer.running === true)
-    return {
-      entry: failed(entry, "PeerIsUp", "the peer answers, and runs the guest; promote as planned, which loses nothing"),
-    };
+  if (hasAnswered && role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
+    const remedy = peer.role
+      ? "promote as planned, which loses nothing"
+      : "its mirror has ended there, so stop it first";
+    return { entry: failed(entry, "PeerIsUp", `the peer answers, and runs the guest; ${remedy}`) };
+  }
   // It is on record before the epoch is raised, which makes the answer an old one.
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
@@ -193,6 +200,9 @@ function seize(asked: Case): Progress {
     return { entry: now(entry, "Waiting", "AsksPeer", "the peer is asked whether it is still up"), wish };
   if (role === "Primary") return { entry, wish: { ...wish, isSeized: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
+  // Once the record has heard the wish, it names the node with the newest copy that is online.
+  const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
+  if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, wish)) return { entry, wish };
   const definition = definitionOrWhy(site, record);
   if ("reason" in definition) return { entry: failed(entry, definition.reason, definition.message) };
   if (dataTime === undefined || !site.alive.includes(name))

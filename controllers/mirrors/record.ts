@@ -4,6 +4,7 @@ import {
   type GuestMirror,
   type GuestMirrorStatus,
   MIRROR_ANNOTATION,
+  MIRROR_ENDED_ANNOTATION,
   type MirroredVolume,
   type MirrorSettings,
   storeMark,
@@ -110,7 +111,9 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Only the annotation makes the start gate read the record.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});
-  const isOfAnother = guest === undefined && site.guests.has(metadata.name);
+  // The process of a Guest that was deleted runs on under the same name.
+  const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
+  const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const hasRun = sent?.epoch === epoch && sent.runNow === runBefore(peer?.request ?? "");
   const asked = contactRequest(site, epoch, wish);
   return {
@@ -119,6 +122,7 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
     isAtRest: leases !== undefined && isGated && !isRestored(site) && (isOfAnother || isAtRest(metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
+    endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
     // Only the node that has the guest and its newest data sends.
     hasFailed: status.transfer?.state === "Failed" || site.isLost(node) || nodeName !== lastNodeName,
     hasNotRun:

@@ -48,7 +48,7 @@ export function accept(site: Site, record: GuestMirror): Acceptance {
 
 /**
  * The nodes for the copies, the receiving one first. A node keeps its place until it is lost, and one with data goes before one without.
- * @param isUrgent a promotion does not wait a minute for a silent node
+ * @param isUrgent a promotion does not wait a minute for a silent node, and takes the newest copy
  * @param load how many guests each node holds. The chosen ones are counted
  */
 export function holders(
@@ -73,8 +73,9 @@ export function holders(
     .filter((name) => site.alive.includes(name) || (had.includes(name) && !isUrgent && !site.isLost(name)));
   const dataMs = (node: string) => Date.parse(held.find(({ name }) => name === node)?.dataTime ?? "") || 0;
   const place = (node: string) => (had.includes(node) ? had.indexOf(node) : had.length);
+  const hasNewest = (node: string) => dataMs(node) > 0 && fitting.every((other) => dataMs(other) <= dataMs(node));
   const keepsPlace = (node: string) =>
-    node === had[0] && (dataMs(node) > 0 || record.status?.role === "Primary" || !isUrgent);
+    node === had[0] && (hasNewest(node) || record.status?.role === "Primary" || !isUrgent);
   const chosen = fitting
     .toSorted(
       (a, b) =>

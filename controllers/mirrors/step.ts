@@ -21,6 +21,8 @@ export interface Facts {
   readonly isAtRest: boolean;
   readonly hasGuest: boolean;
   readonly runs: boolean;
+  /** This site was the undisputed primary of this epoch when an earlier record was deleted. 0: there was none. */
+  readonly endedEpoch: number;
   /** What the volumes of all nodes record. */
   readonly volumes: readonly MirrorVolumes[];
   /** Those on the node that sends or receives. */
@@ -65,18 +67,22 @@ export function step(now: Standing, facts: Facts): Standing {
 }
 
 /** The record is from a backup, or was lost. The volumes know better. */
-function catchUp({ epoch }: Standing, { volumes, runs }: Facts): Change {
+function catchUp({ epoch }: Standing, { volumes, runs, endedEpoch }: Facts): Change {
   const [newest] = volumes.toSorted(
     (a, b) => (b.epoch ?? 0) - (a.epoch ?? 0) || Number(b.role === "Primary") - Number(a.role === "Primary"),
   );
   if (newest?.epoch === undefined || newest.epoch <= epoch) return undefined;
-  const phase = newest.role !== "Primary" ? "Demoting" : runs ? "Active" : "Promoting";
+  const hasRun = runs || endedEpoch === newest.epoch;
+  const phase = newest.role !== "Primary" ? "Demoting" : hasRun ? "Active" : "Promoting";
   return { phase, epoch: newest.epoch, handover: undefined };
 }
 
 /** The peer has the higher epoch. */
-function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest }: Facts): Change {
+function giveWay({ phase, epoch }: Standing, { peer, isFresh, hasGuest, endedEpoch, runs, held }: Facts): Change {
   if (peer?.role === undefined || peer.epoch <= epoch) return undefined;
+  // A new record has epoch 0, which says nothing. A guest that runs has a node that will tell the epoch of its disks.
+  if (phase === undefined && endedEpoch >= peer.epoch) return { phase: "Active", epoch: endedEpoch };
+  if (phase === undefined && runs && held === undefined) return undefined;
   const isStandby = roleOf(phase) === "Standby" || (phase === undefined && !hasGuest);
   if (peer.role === "Primary")
     return {
@@ -164,6 +170,10 @@ function giveUp(_: Standing, { peer, hasFailed }: Facts): Change {
 function take({ epoch }: Standing, { peer, held, isFresh }: Facts): Change {
   if (!isFresh || peer?.phase !== "Released" || peer.epoch <= epoch || held?.snapshotName === undefined)
     return undefined;
-  const hasAll = held.snapshotName === (peer.snapshotName ?? held.snapshotName);
+  // A peer that gives back what it never ran has sent nothing, and the copy here may be an old one.
+  const hasAll =
+    peer.snapshotName === undefined
+      ? Date.parse(held.dataTime ?? "") >= Date.parse(peer.dataTime ?? "")
+      : held.snapshotName === peer.snapshotName;
   return hasAll ? { phase: "Promoting", epoch: peer.epoch, handover: undefined, isFromCopy: true } : undefined;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  CLUSTER_PEERS,
   findCondition,
   GUEST_MIRRORS,
   GUESTS,
@@ -8,6 +9,7 @@ import {
   MIRROR_ANNOTATION,
   MIRRORS,
   PROMOTIONS,
+  REPLICATION_JOBS,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { LONG } from "../../lib/testing/long.ts";
@@ -320,6 +322,116 @@ describe("two sites", () => {
     sites.onPhase = () => undefined;
     await promoted(sites, sites.a);
     assert.deepEqual(sites.starts.at(-1), { node: "a1", hasAll: true });
+  });
+
+  it("keep the promoted guest running when its mirror was ended, and the lost site returns", async () => {
+    using sites = await TwoSites.mirrored();
+    await disaster(sites);
+    await sites.run(12);
+    await sites.b.admin.delete(GUEST_MIRRORS, KEY);
+    await sites.run(60);
+    sites.a.powerOn();
+    sites.link.isUp = true;
+    await sites.run(90);
+    assert.deepEqual([sites.starts.map(({ node }) => node), sites.runsAt], [["a1", "b1"], "b"]);
+    assert.equal(sites.a.record(GUEST)?.status?.role, "Standby");
+  });
+
+  it("need no Promotion for a stopped guest whose GuestMirror is deleted and returns", async () => {
+    using sites = await TwoSites.mirrored({ service: { run_strategy: "Manual" } });
+    for (const site of [sites.b, sites.a]) await promoted(sites, site);
+    sites.guests.setRunning(GUEST, "a1", false);
+    await sites.run(12);
+    await sites.a.admin.delete(GUEST_MIRRORS, KEY);
+    await sites.run(40);
+    assert.deepEqual([sites.a.record(GUEST)?.status?.phase, reasonAt(sites.b)], ["Active", "Standby"]);
+  });
+
+  it("refuse an unplanned promotion while the peer runs a guest whose mirror has ended there", async () => {
+    using sites = await TwoSites.mirrored();
+    await sites.run(12);
+    await sites.a.admin.delete(MIRRORS, { ...KEY, name: "all" });
+    await sites.a.admin.delete(GUEST_MIRRORS, KEY);
+    await sites.run(20);
+    const promotion = sites.promote(sites.b, "Unplanned");
+    await sites.run(30);
+    assert.deepEqual([findCondition(promotion(), "Ready")?.reason, sites.violations], ["PeerIsUp", []]);
+  });
+
+  it("wait for the process of a deleted Guest, also when another Guest has its name", async () => {
+    using sites = await TwoSites.mirrored({ service: { run_strategy: "Manual" } });
+    const { spec } = sites.a.api.peek(GUESTS, KEY) ?? assert.fail();
+    await sites.a.admin.delete(GUESTS, KEY);
+    await sites.run(5);
+    await sites.a.admin.create(GUESTS, { metadata: KEY, spec: { ...spec, vmid: 200 } });
+    await sites.run(5);
+    sites.promote(sites.b, "Unplanned");
+    await sites.run(60);
+    assert.deepEqual(sites.violations, []);
+  });
+
+  it("promote from the newest copy that is online, when an older one has stood in for it", async () => {
+    using sites = await TwoSites.mirrored({ hosts: 3 });
+    const { b } = sites;
+    const first = () => b.record(GUEST)?.status?.nodeNames?.[0];
+    await sites.run(15);
+    b.powerOff(b.nodes.slice(1, 2));
+    await sites.run(25);
+    sites.link.isUp = false;
+    sites.a.powerOff();
+    b.powerOff(b.nodes.slice(0, 1));
+    b.powerOn(b.nodes.slice(1, 2));
+    await sites.until("another receiver", () => first() === "b2");
+    b.powerOn(b.nodes.slice(0, 1));
+    await sites.run(30);
+    await promoted(sites, b, "Unplanned");
+    assert.deepEqual(sites.guests.nodesOf(GUEST), ["b1"]);
+  });
+
+  it("carry out no Promotion again that returns from a backup of objects", async () => {
+    using sites = await TwoSites.mirrored();
+    await promoted(sites, sites.b);
+    await promoted(sites, sites.a);
+    const key = { ...KEY, name: "promotion-1" };
+    const { metadata, spec } = sites.b.api.peek(PROMOTIONS, key) ?? assert.fail();
+    await sites.b.admin.delete(PROMOTIONS, key);
+    await sites.b.admin.create(PROMOTIONS, { metadata: { ...key, annotations: metadata.annotations }, spec });
+    await sites.run(30);
+    assert.deepEqual([sites.b.api.peek(PROMOTIONS, key)?.status?.phase, sites.runsAt], ["Failed", "a"]);
+  });
+
+  it("take a guest back from a site that never ran it only with all its data", async () => {
+    using sites = await TwoSites.mirrored({ hosts: 3, service: { jobs: { a2: { interval: 3600 } } } });
+    const { a, b } = sites;
+    await sites.run(15);
+    await a.admin.mergePatch(
+      REPLICATION_JOBS,
+      a.api.all(REPLICATION_JOBS)[0].metadata,
+      { spec: { runNow: "1" } },
+      BY_HAND,
+    );
+    await sites.run(15);
+    await a.admin.mergePatch(
+      REPLICATION_JOBS,
+      a.api.all(REPLICATION_JOBS)[0].metadata,
+      { spec: { suspend: true } },
+      BY_HAND,
+    );
+    await sites.run(15);
+    const promotion = sites.promote(b);
+    sites.onPhase = (_, phase) => {
+      if (phase === "Releasing") void b.admin.delete(PROMOTIONS, promotion()?.metadata ?? KEY);
+      if (phase === "Promoting") sites.time.after(0, () => a.powerOff(a.nodes.slice(0, 1)));
+    };
+    await a.admin.mergePatch(CLUSTER_PEERS, { ...KEY, name: "b" }, { spec: { accept: { copies: 1 } } }, BY_HAND);
+    await sites.until("another receiver", () => a.record(GUEST)?.status?.nodeNames?.[0] === "a2");
+    sites.onPhase = () => undefined;
+    sites.promote(a);
+    await sites.run(60);
+    assert.ok(
+      sites.starts.every(({ hasAll }) => hasAll),
+      JSON.stringify(sites.starts),
+    );
   });
 
   it("go on with their roles when a GuestMirror is deleted and returns", async () => {

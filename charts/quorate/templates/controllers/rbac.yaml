@@ -35,7 +35,7 @@ rules:
     resources: [clusterpeers, mirrors, guestmirrors, promotions]
     verbs: [get, list, watch]
   - apiGroups: [quorate.dev]
-    resources: [clusterpeers/status, mirrors/status, guestmirrors/status, promotions/status, guestmirrors]
+    resources: [clusterpeers/status, mirrors/status, guestmirrors/status, promotions/status, guestmirrors, promotions]
     verbs: [patch]
   - apiGroups: [quorate.dev]
     resources: [guestmirrors]
