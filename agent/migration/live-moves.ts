@@ -9,7 +9,6 @@ import { Target } from "./target.ts";
 
 export interface LiveMovesOptions extends Omit<MoveParts, "marks"> {
   readonly host: MarkHost;
-  readonly namespace: string;
 }
 
 /** The pause between two looks at a mark doubles from the first to the last. */
@@ -26,8 +25,8 @@ export class LiveMoves {
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
-  constructor({ host, namespace, ...options }: LiveMovesOptions) {
-    const marks = new Marks(host, namespace, (mark) => {
+  constructor({ host, ...options }: LiveMovesOptions) {
+    const marks = new Marks(host, options.namespace, (mark) => {
       if (mark !== undefined) void this.#tend(mark);
       // The other marks are written while the guest stands still, which nothing may prolong.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();

@@ -31,6 +31,7 @@ export interface Records {
 
 export interface MoveParts {
   readonly node: string;
+  readonly namespace: string;
   readonly clock: Clock;
   readonly log: Logger;
   readonly marks: Marks;

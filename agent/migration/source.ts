@@ -3,6 +3,7 @@ import { type Guest, isSameMove, type MoveFigures, type MoveReport, type SourceP
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { Turns } from "../turns.ts";
 import type { Mark } from "./marks.ts";
+import { showPace } from "./metrics.ts";
 import { isOnRecord, type MoveParts, runOf } from "./parts.ts";
 import type { Limits, Move, Progress, Request, Route } from "./types.ts";
 
@@ -75,6 +76,7 @@ export class Source {
       // Either end of the pause follows at once. What fails here is repeated for as long as the mark is there.
       const mark = marks.get(name);
       if (mark !== undefined) await this.settle(mark).catch(() => undefined);
+      showPace(this.#parts.namespace, name, {});
     }
   }
 
@@ -193,6 +195,8 @@ export class Source {
     if (rate) attempt.sample = { at, bytes };
     attempt.phase = phase;
     attempt.figures = { ...attempt.figures, bytes: whole(bytes), total: whole(total), ...rate };
+    // The last bytes of a failed transfer may be counted after its end.
+    if (attempt.transfer !== undefined) showPace(this.#parts.namespace, attempt.move.guest, attempt.figures);
   }
 
   /** For the Lease. A mark is always reported. */
