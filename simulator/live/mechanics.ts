@@ -54,7 +54,7 @@ export class MemoryMechanics implements Mechanics {
     world.disks.migrations.peers.set(options.node, {
       agent: world.agent,
       answer: options.answer,
-      listens: (guest) => options.storages.of(STORAGE) !== undefined || this.#awaited.has(guest),
+      listens: (guest) => options.guest(guest) !== undefined || this.#awaited.has(guest),
       receives: this.#receives,
     });
   }
