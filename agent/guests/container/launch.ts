@@ -15,6 +15,16 @@ import { writeStarted } from "./started.ts";
 
 const TIMEOUT_MS = 15_000;
 export const LXC_LOG = "lxc.log";
+/** Makes the mounts of a file for one command alone. A hook of LXC could not: its AppArmor profile forbids them. */
+const MOUNTING = [
+  "unshare",
+  "--mount",
+  "--propagation=slave",
+  "--",
+  "sh",
+  "-c",
+  'mount --all --fstab "$0" && exec "$@"',
+];
 
 /** Prepares the host and the root of a container, and starts its unit. Whatever can be found wrong is found before `options.launch`. */
 export async function launchContainer(
@@ -47,7 +57,14 @@ export async function launchContainer(
     await new HostUnits(host).start({
       ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: LXC_LOG },
       properties: [...unitProperties(guest), `ConditionPathExists=${permit}`],
-      command: ["lxc-start", "--foreground", ...named(guest), `--logfile=${folder}/${LXC_LOG}`],
+      command: [
+        ...MOUNTING,
+        `${folder}/fstab`,
+        "lxc-start",
+        "--foreground",
+        ...named(guest),
+        `--logfile=${folder}/${LXC_LOG}`,
+      ],
     });
   } finally {
     await host.removeFile(permit);

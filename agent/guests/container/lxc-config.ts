@@ -130,9 +130,7 @@ function configOf(guest: Container, mounts: readonly Mount[], { hasAppArmor }: L
     `lxc.console.logfile = ${folder}/console.log`,
     "lxc.console.size = 256KB",
     "lxc.console.rotate = 1",
-    "lxc.monitor.unshare = 1",
     "lxc.hook.version = 1",
-    `lxc.hook.pre-start = mount --all --fstab ${folder}/fstab`,
     // Without create=dir, which would follow the container's links.
     ...mounts.map(({ staged, path }) =>
       path === "/" ? `lxc.rootfs.path = dir:${staged}` : `lxc.mount.entry = ${staged} ${path.slice(1)} none bind 0 0`,
