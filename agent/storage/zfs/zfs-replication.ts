@@ -8,6 +8,7 @@ import { requireVersion, type ZfsBranches } from "./zfs-branches.ts";
 import {
   AUTO_SNAPSHOT_PROPERTY,
   asOptions,
+  GUEST_PROPERTY,
   REPLICA_PROPERTY,
   STAMP_PROPERTY,
   type ZfsCli,
@@ -20,7 +21,7 @@ import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
 import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
-import { versionsOf } from "./zfs-state.ts";
+import { localOf, versionsOf } from "./zfs-state.ts";
 import { isEmptyStream, isReservationWhole } from "./zfs-unchanged.ts";
 
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
@@ -36,6 +37,9 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #formatOf: ZfsParts["formatOf"];
   readonly #branches: ZfsBranches;
   readonly #receiver: ZfsReceiver;
+  readonly #keys: ZfsParts["keys"];
+  /** Datasets whose intent log holds nothing from before this process. */
+  readonly #replayed = new Set<string>();
 
   constructor(parts: ZfsParts, branches: ZfsBranches) {
     this.#host = parts.host;
@@ -45,6 +49,7 @@ export class ZfsReplication implements ReplicationStorage {
     this.#holds = parts.holds;
     this.#formatOf = parts.formatOf;
     this.#branches = branches;
+    this.#keys = parts.keys;
     this.#receiver = new ZfsReceiver({ ...parts, branches });
   }
 
@@ -55,7 +60,7 @@ export class ZfsReplication implements ReplicationStorage {
   async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) checkedJob(job, id.vmid);
     if (snapshotJob(name) !== job) throw notOurs(`snapshot ${JSON.stringify(name)} is not named after job ${job}`);
-    for (const id of ids) await flushPages(this.#host, this.#of(id));
+    for (const id of ids) await this.#flush(id);
     const snapshots = ids.map((id) => `${this.#of(id)}@${name}`);
     const options = asOptions(stampSetting(stamp));
     if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...options, ...snapshots);
@@ -75,7 +80,7 @@ export class ZfsReplication implements ReplicationStorage {
     const newest = before.versions.at(-1);
     if (newest === undefined || before.writtenBytes) return false;
     const { openZfs } = await this.#zfs.features();
-    await flushPages(this.#host, this.#of(id));
+    await this.#flush(id);
     // The open transaction group is not counted yet.
     if (openZfs) await this.#zfs.syncPool(this.#dataset);
     else if (!(await isReservationWhole(this.#zfs, this.#of(id)))) return false;
@@ -244,6 +249,23 @@ export class ZfsReplication implements ReplicationStorage {
 
   failure(error: QuorateError): QuorateError {
     return zfsFailure(error);
+  }
+
+  /**
+   * Brings all confirmed writes into the next snapshot. After a crash, the last ones are only in the intent log, which ZFS replays when the
+   * dataset is opened. A boot does not open the file system of a container, or what is encrypted.
+   */
+  async #flush(id: VolumeId): Promise<void> {
+    const dataset = this.#of(id);
+    const own = this.#replayed.has(dataset) ? undefined : await this.#zfs.own(dataset);
+    const wasInUse = own && localOf(own, "readonly") !== "on" && localOf(own, REPLICA_PROPERTY) === undefined;
+    const isClosed = own?.get("mounted")?.value === "no" || own?.get("keystatus")?.value === "unavailable";
+    if (wasInUse && isClosed && localOf(own, GUEST_PROPERTY) !== undefined) {
+      await this.#keys.load(own);
+      await this.#formatOf(own).open(dataset, own, "Writable");
+    }
+    this.#replayed.add(dataset);
+    await flushPages(this.#host, dataset);
   }
 
   async #dropPartial(id: VolumeId): Promise<void> {
