@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import type { Guest } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
@@ -110,8 +111,8 @@ export class RunsBack {
       if (state?.replicaOf === undefined) disks.push({ ref, job: base.job, base });
     }
     for (const { ref, job, base } of disks) {
-      const name = await storages.of(ref.storage)?.replication?.branchOff(ref, job, base, clock.wallMs(), true);
-      if (name !== undefined) pending.branches.push({ storage: ref.storage, name });
+      const path = await storages.of(ref.storage)?.replication?.branchOff(ref, job, base, clock.wallMs(), true);
+      if (path !== undefined) pending.branches.push({ storage: ref.storage, name: basename(path) });
     }
     pending.areCopies = true;
   }

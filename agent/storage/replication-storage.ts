@@ -140,7 +140,7 @@ export interface ReplicationStorage {
   rollBack(id: VolumeId, job: JobId, to: VersionRef): Promise<void>;
 
   /**
-   * Rolls a copy back to this version, but destroys nothing: all that came later is kept beside it, under the returned name. Refused (`NotOurs`)
+   * Rolls a copy back to this version, but destroys nothing: all that came later is kept beside it, at the returned path or dataset. Refused (`NotOurs`)
    * when the volume is no copy.
    * @param ranElsewhere the guest has run on another node since it ran with this disk. So the disk becomes a copy, too
    */

@@ -40,9 +40,12 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
   }
 
   /** Each job has turned, and has run since the move. @returns what those runs sent */
-  async function untilJobsRan(name: string, node: string) {
+  async function untilJobsRan(name: string, node: string, movedAt = "") {
     const { installed } = scene();
-    const { run } = (await installed.guest(name)).status ?? {};
+    // The target's agent reports the run after the Migration has ended.
+    const run = await until("the new run", async () =>
+      [(await installed.guest(name)).status?.run].find((each) => (each?.startTime ?? "") >= movedAt),
+    );
     const ofGuest = async () => (await installed.jobs()).filter(({ spec }) => spec.guestName === name);
     const hasRun = ({ status }) =>
       status.sourceNodeName === node && status.state === "Idle" && status.lastSyncTime >= (run?.startTime ?? "");
@@ -101,7 +104,7 @@ describe("live migration", { skip: whyNoLab() ?? false }, () => {
       await pings.longestGap();
       const status = await succeeds(await beginMove(installed, { guestName: name, targetNodeName, type }));
       // The other moves meet the runs that the last one has caused.
-      const sent = move <= 3 || move === MOVES ? await untilJobsRan(name, targetNodeName) : [];
+      const sent = move <= 3 || move === MOVES ? await untilJobsRan(name, targetNodeName, status.startTime) : [];
       seen.push(await pings.longestGap());
       reported.push(status.downtimeMilliseconds ?? Number.NaN);
       const seconds = (Date.parse(status.completionTime ?? "") - Date.parse(status.startTime ?? "")) / 1000;
