@@ -27,6 +27,9 @@ import { isEmptyStream, isReservationWhole } from "./zfs-unchanged.ts";
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
 
+/** By host: the datasets whose intent log holds nothing from before this process. */
+const replayedOn = new WeakMap<object, Set<string>>();
+
 /** Replication on ZFS. Never uses `-F`, so a receive fails rather than destroy anything. */
 export class ZfsReplication implements ReplicationStorage {
   readonly #host: ZfsParts["host"];
@@ -38,8 +41,6 @@ export class ZfsReplication implements ReplicationStorage {
   readonly #branches: ZfsBranches;
   readonly #receiver: ZfsReceiver;
   readonly #keys: ZfsParts["keys"];
-  /** Datasets whose intent log holds nothing from before this process. */
-  readonly #replayed = new Set<string>();
 
   constructor(parts: ZfsParts, branches: ZfsBranches) {
     this.#host = parts.host;
@@ -257,14 +258,15 @@ export class ZfsReplication implements ReplicationStorage {
    */
   async #flush(id: VolumeId): Promise<void> {
     const dataset = this.#of(id);
-    const own = this.#replayed.has(dataset) ? undefined : await this.#zfs.own(dataset);
+    const replayed = replayedOn.get(this.#host) ?? new Set();
+    const own = replayed.has(dataset) ? undefined : await this.#zfs.own(dataset);
     const wasInUse = own && localOf(own, "readonly") !== "on" && localOf(own, REPLICA_PROPERTY) === undefined;
     const isClosed = own?.get("mounted")?.value === "no" || own?.get("keystatus")?.value === "unavailable";
     if (wasInUse && isClosed && localOf(own, GUEST_PROPERTY) !== undefined) {
       await this.#keys.load(own);
       await this.#formatOf(own).open(dataset, own, "Writable");
     }
-    this.#replayed.add(dataset);
+    replayedOn.set(this.#host, replayed.add(dataset));
     await flushPages(this.#host, dataset);
   }
 
