@@ -57,7 +57,7 @@ function laneOfTopics(asked: readonly string[]): Lane {
 
 function listOfTopics(): string {
   return Object.entries(TOPICS)
-    .map(([name, { about }]) => `  ${name.padEnd(17)}${about}`)
+    .map(([name, { about }]) => `  ${name.padEnd(20)}${about}`)
     .join("\n");
 }
 

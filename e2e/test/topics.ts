@@ -143,6 +143,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   ...kernelZfs("zvol"),
   "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
+  "zfs-container": {
+    about: "a container on ZFS in the kernel, under AppArmor",
+    only: ["lab/machines/zfs-container.lab.test.ts"],
+  },
   "two-sites": {
     about: "mirrors and promotions between two labs (QUORATE_ROUNDS=5)",
     only: ["plugin/mirrors/mirrors.api.test.ts", ...labs("two-sites")],

@@ -4,7 +4,10 @@ import { test } from "node:test";
 import { onKernelZfs, playOnZfs } from "./play-on-zfs.ts";
 
 test("a confined machine writes to its zvol, and goes on from the copy, there and back", onKernelZfs, async () => {
-  const printed = await playOnZfs("zvol-guest", join(import.meta.dirname, "zvol-guest.ts"), ["n1", "n2"]);
+  const printed = await playOnZfs("zvol-guest", join(import.meta.dirname, "../../agent/guests/testing/zvol-guest.ts"), [
+    "n1",
+    "n2",
+  ]);
   assert.deepEqual(printed.match(/^boot .*/gm), [
     "boot #1 on n1, full",
     "boot #2 on n2, incremental",
