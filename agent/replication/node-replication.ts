@@ -97,6 +97,7 @@ export class NodeReplication {
       },
       onRemoved: () => void this.#reception.branchesKept++,
     });
+    caches.subscribe(() => this.#runsBack.follow());
     this.#bandwidth = new Bandwidth(caches, clock);
     this.#reception = new Reception({
       ...{ ...options, transport: this.#transport, bandwidth: this.#bandwidth, runsBack: this.#runsBack },

@@ -14,7 +14,7 @@ function leftBehind() {
         assert.notEqual(volume, world.fails);
         world.disks[volume].replicaOf = job;
         world.kept.push(volume);
-        return volume;
+        return `tank/${volume}`;
       },
     },
     branches: {
@@ -24,7 +24,7 @@ function leftBehind() {
   };
   const runs = new RunsBack({
     ...{ clock: systemClock, log: { warn: assert.fail }, storages: { of: () => driver }, onRemoved() {} },
-    guest: () => ({ status: { run: { number: world.run } } }),
+    guest: () => ({ status: { run: { number: world.run }, reservedRun: world.reservedRun } }),
     pinned: async () => world.pinned,
   });
   runs.expect(100, {
@@ -59,6 +59,22 @@ test("the branches stay for data of a later run, and for a person", async () => 
   world.pinned = ["data"];
   for (const volume of ["root", "data"]) await arrives(volume);
   assert.deepEqual(world.kept, ["data"]);
+});
+
+test("the run of a further live migration counts as the same, and that of a failover does not", async () => {
+  for (const [reservedRun, kept] of [
+    [8, []],
+    [7, ["root", "data"]],
+  ]) {
+    const { world, runs, lists, arrives } = leftBehind();
+    if (kept.length > 0) await lists();
+    Object.assign(world, { run: 8, reservedRun });
+    runs.follow();
+    await lists("n3");
+    assert.deepEqual(world.kept, ["root", "data"]);
+    for (const volume of ["root", "data"]) await arrives(volume, 8);
+    assert.deepEqual(world.kept, kept);
+  }
 });
 
 test("no run begins until all disks are copies", async () => {

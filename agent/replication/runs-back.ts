@@ -3,7 +3,7 @@ import type { Guest } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import type { Storages, VolumeRef, VolumeState } from "../storage/index.ts";
+import type { Storages, Version, VolumeRef, VolumeState } from "../storage/index.ts";
 import { Turns } from "../turns.ts";
 
 /** What a guest has left on this node when it migrated live. */
@@ -27,6 +27,8 @@ interface Expected extends LeftBehind {
 interface Pending extends Expected {
   readonly branches: { readonly storage: string; readonly name: string }[];
   areCopies?: true;
+  /** The last run that is known to have gone on from `run`, by further live migrations. */
+  lastRun: number;
 }
 
 interface RunsBackOptions {
@@ -54,7 +56,15 @@ export class RunsBack {
   }
 
   expect(vmid: number, expected: Expected): void {
-    this.#pending.set(vmid, { ...expected, branches: [] });
+    this.#pending.set(vmid, { ...expected, branches: [], lastRun: expected.run });
+  }
+
+  /** Call it whenever a Guest has changed. Only a live migration begins a run with the number that was reserved. */
+  follow(): void {
+    for (const pending of this.#pending.values()) {
+      const { run, reservedRun } = this.#options.guest(pending.guest)?.status ?? {};
+      if (reservedRun === pending.lastRun + 1 && run?.number === reservedRun) pending.lastRun = reservedRun;
+    }
   }
 
   /** The disks are about to be used here. Resolves when nothing changes them any more. */
@@ -63,25 +73,26 @@ export class RunsBack {
   }
 
   /**
-   * The guest's owner asks what this node has. In a later run, it may have gone on from an older copy, so nothing is done then.
+   * The guest's owner asks what this node has. After a new start, it may have gone on from an older copy, so nothing is done then.
    * @param mayChange whether the owner may change the disks here
    */
   begins(vmid: number, from: string, mayChange: () => boolean): Promise<void> {
     return this.#inTurn(vmid, async (pending) => {
       const run = this.#options.guest(pending.guest)?.status?.run?.number;
-      if (pending.areCopies || from !== pending.target || run !== pending.run) return;
+      if (pending.areCopies || run !== pending.lastRun || (run === pending.run && from !== pending.target)) return;
       await pending.left();
       if (mayChange()) await this.#branchOff(vmid, pending);
     });
   }
 
-  /** A node has sent something. Removes the branches when all copies have data of the migration's run, which include theirs. Never throws. */
+  /** A node has sent something. Removes the branches when all copies have data of the migration's run or its successors, which include theirs. Never throws. */
   received(vmid: number): Promise<void> {
-    return this.#inTurn(vmid, async ({ areCopies, volumes, replicated, run, branches }) => {
+    return this.#inTurn(vmid, async ({ areCopies, volumes, replicated, run, lastRun, branches }) => {
       if (!areCopies) return;
       const { storages, pinned, onRemoved } = this.#options;
       const sent = volumes.filter(({ volume }) => replicated.length === 0 || replicated.includes(volume));
-      for (const ref of sent) if (!(await this.#inspect(ref))?.versions.some(({ stamp }) => stamp?.run === run)) return;
+      const isLater = ({ stamp }: Version) => stamp !== undefined && stamp.run >= run && stamp.run <= lastRun;
+      for (const ref of sent) if (!(await this.#inspect(ref))?.versions.some(isLater)) return;
       const wanted = await pinned();
       this.#pending.delete(vmid);
       for (const { storage, name } of branches.filter((branch) => !wanted.includes(branch.name))) {
