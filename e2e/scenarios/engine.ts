@@ -47,6 +47,8 @@ export function engineScenarios(scene: () => Scene): void {
   const fences = async () =>
     (await installed.kubectl(["get", "events", "-o", "name", "--field-selector", "reason=FenceStarted"])).trim();
 
+  const bootOn = (host: LabHost) => installed.inGuest(host, "web1", "cat /proc/sys/kernel/random/boot_id");
+
   const expirations = (host: LabHost) => host.watchdogEvents().filter((each) => each.event === "expired");
 
   it("restarts a guest that died, where it was", async () => {
@@ -213,9 +215,10 @@ export function engineScenarios(scene: () => Scene): void {
     timeline.record();
   });
 
-  it("reboot, policy Migrate: its guest is moved away before, and comes back", async () => {
+  it("reboot, policy Migrate: its guest moves away live before, and comes back live", async () => {
     await installed.patch("cluster", "lab", { ha: { shutdownPolicy: "Migrate" } });
     const host = await untilRunsOn(undefined);
+    const boot = await bootOn(host);
     const expired = expirations(host);
     const timeline = new Timeline("reboot, Migrate");
     const rebooted = host.reboot(180_000);
@@ -227,6 +230,17 @@ export function engineScenarios(scene: () => Scene): void {
     timeline.mark("back");
     timeline.record();
     assert.deepEqual(expirations(host), expired, "the watchdog fired");
+    assert.equal(await bootOn(host), boot, "the guest was started anew");
+  });
+
+  it("fails back live to the node that its group prefers", async () => {
+    const host = await untilRunsOn(undefined);
+    const boot = await bootOn(host);
+    const preferred = lab.hosts.find((each) => each !== host) ?? assert.fail();
+    const nodes = [preferred, host].map(({ name }, i) => ({ name, priority: 2 - i }));
+    await installed.apply({ kind: "HAGroup", metadata: { name: "ranked" }, spec: { nodes } });
+    await installed.patch("haresource", "web1", { groupName: "ranked" });
+    assert.equal(await bootOn(await untilRunsOn(preferred)), boot, "the guest was started anew");
   });
 
   it("never ran the guest twice", () => {

@@ -22,6 +22,7 @@ import {
 } from "../../crds/index.ts";
 import { LEASES, leaseTerm } from "../../kube/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { systemClock } from "../../lib/clock.ts";
 import { Cable, type PlayedHost, PlayedSite, startManagement, until } from "./testing/played-site.ts";
 
 const MIB = 2 ** 20;
@@ -117,7 +118,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
       volumes: VOLUMES.map((volume) => ({ name: volume, storageName: site === east ? "tank" : "vault", size })),
     });
   const accept = (from: string, to: string) => ({
-    guestNames: ["web", "big", "box"],
+    guestNames: ["web", "big", "box", "cache", "first", "second", "last"],
     storages: [{ from, to }],
     copies: 2,
   });
@@ -184,6 +185,22 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
       assert.ok(!full && bytes > 2 * MIB && bytes < 4 * MIB, `${bytes} bytes`);
       await untilCopied(east, west);
     }
+    await send(east);
+  });
+
+  it("keep to the bandwidth, and send at each interval unasked", async () => {
+    await setMirror({ bandwidth: "1Mi" });
+    await write(east, 3);
+    const { bytes = 0, milliseconds = 0 } = await send(east);
+    // One second's worth may go at once.
+    assert.ok(bytes > 6 * MIB && milliseconds > 5_000, `${bytes} bytes in ${milliseconds} ms`);
+    await setMirror({ bandwidth: null, schedule: null, intervalSeconds: 5 });
+    for (let run = 0; run < 2; run++) {
+      await write(east);
+      const wroteAt = systemClock.wallMs();
+      await untilStatus(west, "newer data", ({ dataTime = "" }) => Date.parse(dataTime) > wroteAt);
+    }
+    await setMirror({ schedule: "yearly", intervalSeconds: null });
     await send(east);
   });
 
@@ -342,6 +359,38 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     await east.patch(CLUSTER_PEERS, "west", { spec: { trustRoots: [root] } });
     await write(east).then(() => send(east));
     await until("Ready", async () => findCondition(await east.get(CLUSTER_PEERS, "west"), "Ready")?.status === "True");
+  });
+
+  it("start the guests of one Promotion in their order", async () => {
+    const names = ["last", "first", "second"];
+    for (const name of names) await createGuest(east, name);
+    await east.patch(GUESTS, "first", { spec: { startOrder: 1 } });
+    await east.patch(GUESTS, "second", { spec: { startOrder: 2 } });
+    await east.create(MIRRORS, "ordered", { peerName: "west", guestNames: names, schedule: "yearly" });
+    for (const name of names) await untilStatus(west, "a copy", ({ dataTime }) => dataTime, name);
+    await west.create(PROMOTIONS, "ordered", { mirrorName: "ordered" });
+    const started = new Set<string>();
+    await until("all to run", async () => {
+      const fresh = names.filter((name) => runsAt(west, name) && !started.has(name));
+      for (const name of fresh) started.add(name);
+      return started.size === names.length;
+    });
+    assert.deepEqual([...started], ["first", "second", "last"]);
+    assert.ok(!names.some((name) => runsAt(east, name)));
+  });
+
+  it("begin a volume that is not mirrored empty, also on the way back", async () => {
+    const scratch = { name: "scratch", storageName: "tank", size: "4Mi", replicate: false, ifMissing: "CreateEmpty" };
+    const volumes = [{ name: "root", storageName: "tank", size: "4Mi" }, scratch];
+    const spec = { runStrategy: "Always", resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" }, volumes };
+    await east.create(GUESTS, "cache", spec);
+    const onDisk = async (line: string) =>
+      (await untilRuns(east, "cache")).sh(`${line}${await diskOf(east, "scratch", "cache")}`);
+    await onDisk("echo stale | dd conv=notrunc,nocreat,fsync of=");
+    await east.create(MIRRORS, "cache", { peerName: "west", guestNames: ["cache"], schedule: "yearly" });
+    await untilStatus(west, "a copy", ({ dataTime }) => dataTime, "cache");
+    for (const site of [west, east]) await promote(site, {}, "cache");
+    assert.doesNotMatch(await onDisk("head -c 5 "), /stale/);
   });
 
   // ZFS in user space gives an unprivileged container no rights.

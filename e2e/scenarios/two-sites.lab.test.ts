@@ -24,6 +24,16 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
   const isConnected = async ({ installed }, peer) =>
     findCondition(await installed.get("clusterpeer", peer), "Ready")?.status === "True";
 
+  const untilEastWaits = () =>
+    until(
+      "east to wait for its peer",
+      async () => {
+        const [mirror, node] = [await east.mirror(), await east.installed.node("n1")];
+        return findCondition(mirror, "Ready").reason === "WaitsForPeer" && node.status.state === "Online";
+      },
+      180_000,
+    );
+
   /** Also by the link's own count. */
   async function assertDifference(from, bytesBefore) {
     const bytes = (await sentBytes()) - bytesBefore;
@@ -116,14 +126,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     assert.ok(Math.min(...promoted.found) > 0 && acknowledged < written - 1);
 
     await east.site.powerOn();
-    await until(
-      "east to wait for its peer",
-      async () => {
-        const [mirror, node] = [await east.mirror(), await east.installed.node("n1")];
-        return findCondition(mirror, "Ready").reason === "WaitsForPeer" && node.status.state === "Online";
-      },
-      180_000,
-    );
+    await untilEastWaits();
     await systemClock.sleep(HELD_MS);
     for (const alert of ["QuoratePeerUnreachable", "QuorateMirrorStartHeld", "QuorateMirrorLate"])
       await until(
@@ -164,6 +167,21 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     assert.ok((await west.installed.get<FailoverTest>("failovertest", "drill")).status.lastRun.dataAgeSeconds < 300);
     await client.writesOn();
     assert.match(await east.plugin("mirror run all"), /of changes/);
+  });
+
+  it("starts after a power loss without its peer, when a person confirms that its site is the primary", async () => {
+    await sites.wan.cut();
+    const { acknowledged } = client;
+    await east.site.powerOff();
+    client[Symbol.dispose]();
+    await east.site.powerOn();
+    await untilEastWaits();
+    await east.plugin(`mirror confirm-primary ${GUEST} --yes`);
+    const again = await east.write();
+    client = again.client;
+    assert.ok(Math.min(...again.found) >= acknowledged);
+    await sites.wan.heal();
+    await until("a run", async () => /of changes/.test(await east.plugin("mirror run all")));
   });
 
   it("is cut off by a revocation, and goes on with a new authority", async () => {

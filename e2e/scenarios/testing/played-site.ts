@@ -2,6 +2,7 @@
  * Sites without a lab: one API server with the chart's roles and policies, the controllers, and a namespace for each site, with whole agents on real storages. Corosync, the watchdog and
  * the guests' processes are played. The hosts' addresses are on this machine's loopback.
  */
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { NodeCaches } from "../../../agent/caches.ts";
@@ -94,7 +95,6 @@ export class PlayedHost {
   readonly guests: PlayedGuests;
   readonly containers: PlayedGuests;
   readonly #site: PlayedSite;
-  #boots = 0;
   #agent: { readonly end: AbortController; readonly done: Promise<void> } | undefined;
 
   constructor(site: PlayedSite, id: number, machine: StorageHost) {
@@ -113,7 +113,7 @@ export class PlayedHost {
 
   async powerOn(): Promise<void> {
     const namespace = this.#site.name;
-    const bootId = `boot-${++this.#boots}`;
+    const bootId = randomUUID();
     const options = {
       ...({ node: this.name, namespace, clock, mode: "SystemdUnit", accelerator: "TCG" } as const),
       host: { ...this.machine.host, bootId: async () => bootId },
