@@ -26,7 +26,7 @@ import {
   tell,
   type Work,
 } from "../runtime/index.ts";
-import { AHEAD_LOOK_MS, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
+import { AHEAD_LOOK_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
 import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
 
 export interface ReplicationFacts {
@@ -164,6 +164,7 @@ function change({ metadata }: ReplicationJob, changed: { finalizers: readonly st
  * writes. A new job first gets its finalizer, which makes a new revision, and the rest in the next plan.
  */
 function statusWork(job: ReplicationJob, view: JobsView, isUnwanted = false): Work {
+  if (awaitsSibling(job, view)) return NOTHING;
   const { status, state } = decideJob(job, view, isUnwanted);
   const { metadata } = job;
   const isSo = !ownStatusDiffers(job.status, status, JOB_STATUS_KEYS, JOB_CONDITIONS);

@@ -9,7 +9,7 @@ import {
   type ReplicationJobStatus,
 } from "../../crds/index.ts";
 import { withDefaults } from "../../crds/testing/validate.ts";
-import { decideJob, type JobsView } from "./jobs.ts";
+import { awaitsSibling, decideJob, type JobsView } from "./jobs.ts";
 import { COPIES_REMOVED, decideRelease } from "./removal.ts";
 
 const created = "2026-11-21T00:00:00Z";
@@ -234,6 +234,15 @@ describe("a job turns round with its guest", () => {
     const toN3 = job({ sourceNodeName: "n2", targetNodeName: "n3" }, { targetNodeName: "n3" });
     assert.equal(ends(toN2, "n3", [toN3]), "n3 -> n2");
     assert.equal(ends(toN3, "n3", [toN2]), "n3 -> n1");
+  });
+  test("and turns back only when another job has taken over the node that it alone names", () => {
+    const toN2 = job({ sourceNodeName: "n2", targetNodeName: "n1" });
+    const waiting = (sourceNodeName, targetNodeName) => {
+      const jobs = [toN2, job({ sourceNodeName, targetNodeName }, { targetNodeName: "n3" })];
+      return jobs.map((one) => awaitsSibling(one, world({ guests: [guest({}, "web1", "n3")], jobs })));
+    };
+    assert.deepEqual(waiting("n2", "n3"), [true, false]);
+    assert.deepEqual(waiting("n3", "n1"), [false, false]);
   });
 });
 

@@ -104,6 +104,18 @@ export function targetOf(job: ReplicationJob, source: string, jobs: readonly Rep
   return known.find((node) => node !== undefined && !served.has(node));
 }
 
+/**
+ * A job that has turned round may be the only record of the node that it copies to. When the guest moves on, another job takes that node over, and
+ * this one's status must stay until then.
+ */
+export function awaitsSibling({ spec, status }: ReplicationJob, { guests, jobs }: JobsView): boolean {
+  const source = guests.find(({ metadata }) => metadata.name === spec.guestName)?.status?.nodeName;
+  if (spec.targetNodeName === source || (status?.targetNodeName ?? spec.targetNodeName) === spec.targetNodeName)
+    return false;
+  const heir = jobs.find((other) => other.spec.guestName === spec.guestName && other.spec.targetNodeName === source);
+  return heir !== undefined && heir.status?.sourceNodeName !== source;
+}
+
 interface Verdict {
   /** Seconds since the epoch. */
   readonly nextSyncTime?: number;
