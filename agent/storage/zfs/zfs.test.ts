@@ -23,12 +23,14 @@ test("kernel ZFS snapshots all volumes of a guest in one transaction", async () 
   using host = openZfs();
   const replication = storageOn(host);
   assert.equal(await replication.atomicSnapshots(), true);
-  await replication.snapshot([root, data], "quorate-100-0-20261121T000000Z", "100-0");
+  for (const _ of [1, 2]) await storageOn(host).snapshot([root, data], "quorate-100-0-20261121T000000Z", "100-0");
   const at = "@quorate-100-0-20261121T000000Z";
-  assert.deepEqual(host.commands, [
-    "zfs version",
-    `zfs snapshot tank/guests/vm-100-root${at} tank/guests/vm-100-data${at}`,
-  ]);
+  const both = `zfs snapshot tank/guests/vm-100-root${at} tank/guests/vm-100-data${at}`;
+  // Each volume is asked once whether its intent log must be replayed.
+  assert.deepEqual(
+    host.commands.map((line) => line.replace(/^zfs get .*/, "zfs get")),
+    ["zfs version", "zfs get", "zfs get", both, both],
+  );
 });
 
 test("userland ZFS snapshots one after the other, which is said before", async () => {
