@@ -159,6 +159,20 @@ it("a primary does not give way to an epoch that no promotion could follow", () 
   assert.deepEqual([phaseAt(2), phaseAt(1_000_000_000)], ["Demoting", "Active"]);
 });
 
+it("a promoted guest's first run has the volumes that were added at the peer", () => {
+  const volumes = [ROOT, { ...ROOT, name: "data" }];
+  const one = record("web", {}, { role: "Primary", phase: "Promoting", epoch: 2, guestUid: "u", volumes });
+  const earlier = { ...guest(), status: { nodeName: "n1", vmid: 100, volumes: [ROOT] } };
+  const there = site({ guestMirrors: [one], guests: new Map([["web", earlier]]) });
+  const next = nextStatus(there, one, {
+    wish: { isPrepared: true },
+    leases: undefined,
+    vmid: undefined,
+    load: new Map(),
+  });
+  assert.deepEqual([next.phase, next.volumes], ["Active", volumes]);
+});
+
 describe("a standby", () => {
   it("refuses a guest that is not named, and the youngest that exceeds the room", () => {
     const [a, b] = [record("a", {}, { volumes: [ROOT] }), record("b")];

@@ -202,7 +202,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, { ph
     const other = nodes.find(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest);
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
-  if (guest?.status?.nodeName === undefined || phase === "Promoting" || phase === "Releasing")
+  // The Guest of an earlier stay gets its new volumes only with this step.
+  if (guest?.status?.nodeName === undefined || phase === "Promoting" || phase === "Releasing" || wish.isPrepared)
     return { vmid, nodeNames, volumes, dataTime };
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;

@@ -37,7 +37,7 @@ export function planMirror(site: Site, mirror: Mirror): { status: MirrorStatus; 
       : [
           [
             "PeerMissing",
-            `there is no ClusterPeer "${mirror.spec.peerName}"; pair the sites with kubectl quorate peer`,
+            `there is no ClusterPeer "${mirror.spec.peerName}"; pair the sites with kubectl quorate peer pair`,
           ] as const,
         ]),
     ...(mirror.spec.guestNames ?? [])
@@ -101,7 +101,7 @@ export function peerStatus(site: Site, peer: ClusterPeer, roots: readonly string
   const told = links.find(({ name, reason }) => reason !== undefined && site.alive.includes(name));
   const problem: Why =
     peer.spec.trustRoots.length === 0
-      ? ["NotTrusted", "spec.trustRoots is empty; pair the sites with kubectl quorate peer"]
+      ? ["NotTrusted", "spec.trustRoots is empty; pair the sites with kubectl quorate peer pair"]
       : told === undefined
         ? ["NotConnected", "no agent has a connection with the peer; check the addresses at both sites, and port 8474"]
         : [told.reason ?? "", `${told.name}: ${told.message}`];
