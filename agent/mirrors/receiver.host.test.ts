@@ -17,6 +17,15 @@ import { FixedSite, siteIdentity } from "./testing/index.ts";
 
 const MIB = 2 ** 20;
 
+/** In a virtual machine, a kill only reaches ssh, and the receive outlives it. The end of its input does end it, and ssh with it. */
+function withSureEnds(host) {
+  const spawn = (command, args, options) => {
+    const child = host.spawn(command, args, options);
+    return underTest.isKernelZfs && args[0] === "receive" ? Object.assign(child, { kill: () => true }) : child;
+  };
+  return { ...host, spawn };
+}
+
 describe("a standby", anyStorage, () => {
   let lab: TwoNodes;
   let [east, west] = [] as unknown as [FixedSite, FixedSite];
@@ -33,10 +42,9 @@ describe("a standby", anyStorage, () => {
 
   before(async () => {
     lab = await TwoNodes.start();
-    [east, west] = [lab.n1, lab.n2].map(({ machine, storage }) => new FixedSite(machine.host, storage, 0, 0)) as [
-      FixedSite,
-      FixedSite,
-    ];
+    [east, west] = [lab.n1, lab.n2].map(
+      ({ machine, storage }) => new FixedSite(withSureEnds(machine.host), storage, 0, 0),
+    ) as [FixedSite, FixedSite];
     const [near, far] = await Promise.all([siteIdentity("n1"), siteIdentity("n1")]);
     await west.pair({ identity: far, trustRoot: near.ca, own: ["127.0.0.1"], addresses: [] });
     await east.pair({ identity: near, trustRoot: far.ca, own: [], addresses: [`127.0.0.1:${west.links.port}`] });
