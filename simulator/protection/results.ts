@@ -40,8 +40,8 @@ export class Results {
   readonly #world: Stage;
   readonly #rules: DataRules;
   readonly #violated: Violated;
-  /** By the kind and the name of an object: the number of its guest's newest record when it was first created. */
-  readonly #asked = new Map<string, number>();
+  /** By the kind and the name of an object: its guest's newest record when it was first created. */
+  readonly #asked = new Map<string, Content>();
   /** Completed restores, until the guest has written again. */
   readonly #promised = new Map<Writer, Restored & { readonly at: number }>();
 
@@ -58,8 +58,8 @@ export class Results {
     const key = `${type.kind} ${after.metadata.name}`;
     const { guestName = "" } = (after as Partial<Backup>).spec ?? {};
     if (before === undefined && !this.#asked.has(key))
-      this.#asked.set(key, numberOf(this.#world.disks.writers.get(guestName)?.newest));
-    const asked = this.#asked.get(key) ?? 0;
+      this.#asked.set(key, this.#world.disks.writers.get(guestName)?.newest);
+    const asked = this.#asked.get(key);
     const isCompleted = ({ status }: Backup | Restore) => status?.phase === "Completed";
     switch (type.kind) {
       case "GuestSnapshot": {
@@ -99,8 +99,9 @@ export class Results {
     }
   }
 
-  #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, asked: number): void {
+  #snapshotReady({ metadata, spec, status = {} }: GuestSnapshot, newest: Content): void {
     const { nodeName: node = "", snapshotName, volumes = [] } = status;
+    const asked = this.#survivor(spec.guestName, newest);
     const vmid = this.#world.disks.writers.get(spec.guestName)?.volumes[0]?.vmid;
     if (vmid === undefined || !this.#isSteady(node)) return;
     const data = volumes.flatMap(({ name: volume }) => {
@@ -113,14 +114,25 @@ export class Results {
       this.#violated("status.snapshot-false", spec.guestName, { node, name: metadata.name, asked, ...shown(data) });
   }
 
-  #backupCompleted(backup: Backup, asked: number): void {
+  #backupCompleted(backup: Backup, newest: Content): void {
     const { metadata, spec, status } = backup;
+    const asked = this.#survivor(spec.guestName, newest);
     const data = this.#stored(status?.id);
     // Another site may have discarded one that was found in the store.
     if (data.length === 0 && spec.id !== undefined) return;
     const isOld = numberOf(data[0]?.content) < asked && findCondition(backup, "Ready")?.reason !== "Found";
     if (!this.#isOfTime(data, status?.dataTime) || isOld)
       this.#violated("status.backup-false", spec.guestName, { name: metadata.name, asked, ...shown(data) });
+  }
+
+  /** A failover may lose records while a request waits. @returns the number of the last one up to `record` that the guest's node has */
+  #survivor(guest: string, record: Content): number {
+    const { api, disks, nodes } = this.#world;
+    const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
+    const held = nodes.has(node) ? disks.pool(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
+    let survivor = record;
+    while (held && survivor && !includes(held.content, survivor)) survivor = survivor.previous;
+    return numberOf(survivor);
   }
 
   #snapshotRestored({ spec, status }: GuestSnapshot): void {
