@@ -22,9 +22,8 @@ import { operateOnDisks } from "./disks/operations.ts";
 import { befall } from "./faults.ts";
 import { Guests } from "./guests.ts";
 import { FenceDevices } from "./host/fence-device.ts";
-import { SimulatedNode } from "./host/node.ts";
+import type { SimulatedNode } from "./host/node.ts";
 import { Ports } from "./host/ports.ts";
-import { confOn } from "./host/simulated-host.ts";
 import { storeState } from "./initial-state.ts";
 import { Invariants } from "./invariants.ts";
 import { LateFence } from "./late-fence.ts";
@@ -45,9 +44,8 @@ import { DEFAULT_MEASURED, type Op, type Scenario, type Usage } from "./scenario
 import type { Seams } from "./seams.ts";
 import type { Crash, Site, Stage } from "./stage.ts";
 import { VirtualTime } from "./virtual-time.ts";
+import { cutPower, makeNode } from "./world-hosts.ts";
 
-const POWER_OFF_MS = 1_000;
-const REBOOT_MS = 10_000;
 /** Seconds before `settled_at`; who was up at one of them is. */
 const SETTLING = [20, 15, 10, 5];
 /** Seconds after the last fault: the first repair is done by then. */
@@ -160,7 +158,10 @@ export class World implements Stage {
     if (scenario.cluster.protection) await declareStore(world.admin);
     if (scenario.initialState) await storeState(scenario.initialState, world.admin);
     for (const [i, name] of Object.keys(scenario.nodes).sort().entries()) {
-      const node = world.#node(name, i + 1);
+      const node = makeNode(world, name, i + 1, {
+        peers: site?.peers,
+        resets: (host) => world.#needlessReset.resets(host),
+      });
       world.nodes.set(name, node);
       if (scenario.nodes[name]?.joined !== true) continue;
       node.disk.write("/etc/corosync/corosync.conf", conf);
@@ -378,6 +379,13 @@ export class World implements Stage {
     for (const pod of this.pods) pod.kill();
   }
 
+  /** By its fence device. It stays off. */
+  #switchOff(node: SimulatedNode): void {
+    if (!node.power) return;
+    this.#needlessReset.resets(node);
+    cutPower(this, node, "fence device");
+  }
+
   #pod(name: string, releaseNamespace = RELEASE): ControllersPod {
     const now = () => this.time.now / 1000;
     return new ControllersPod({
@@ -396,68 +404,6 @@ export class World implements Stage {
         this.recorder.add(now(), { actor: "coordinator", class: "role", kind: "role.state", ...change });
       },
     });
-  }
-
-  #node(name: string, number: number): SimulatedNode {
-    const { cpus = 0, memory = 0 } = this.scenario.nodes[name] ?? {};
-    return new SimulatedNode({
-      ...this,
-      name,
-      number,
-      namespace: NAMESPACE,
-      hasProtection: this.scenario.cluster.protection,
-      peers: this.#site?.peers,
-      log: recordingLog(this.recorder, () => this.time.now / 1000, name),
-      capacity: { cpu: cpus, memoryBytes: memory },
-      usage: (guest) => this.usageOf(guest),
-      guestStarted: (guest) => this.invariants.guestStarted(guest, name),
-      agentStarted: () => this.invariants.agentStarted(name),
-      onReset: (node) => this.#reset(node),
-      onDown: (node, kind) => this.#down(node, kind),
-      reloadRing: () => this.#reloadRing(name),
-    });
-  }
-
-  #reset(node: SimulatedNode): void {
-    this.#needlessReset.resets(node);
-    this.env("inject", { cmd: { op: "node.power", node: node.name, on: false }, cause: "watchdog" });
-    node.powerOff();
-    this.corosync.settle();
-    this.env("node.self-fenced", { subject: node.name });
-  }
-
-  /** By its fence device. It stays off. */
-  #switchOff(node: SimulatedNode): void {
-    if (!node.power) return;
-    this.#needlessReset.resets(node);
-    this.env("inject", { cmd: { op: "node.power", node: node.name, on: false }, cause: "fence device" });
-    node.powerOff();
-    this.corosync.settle();
-  }
-
-  #down(node: SimulatedNode, kind: "reboot" | "power-off"): void {
-    this.time.after(POWER_OFF_MS, () => {
-      if (!node.goesDown) return;
-      this.dataRules.goesDown(node.name);
-      this.env("inject", { cmd: { op: "node.power", node: node.name, on: false }, cause: kind });
-      node.powerOff();
-      this.corosync.settle();
-      if (kind !== "reboot") return;
-      this.time.after(REBOOT_MS, () => {
-        this.env("inject", { cmd: { op: "node.power", node: node.name, on: true }, cause: "reboot" });
-        this.powerOn(node.name);
-      });
-    });
-  }
-
-  /** Every corosync of the ring reads its own file again. */
-  #reloadRing(name: string): void {
-    const { members } = this.corosync.membership(name);
-    for (const member of members.length === 0 ? [name] : members) {
-      const host = this.nodes.get(member);
-      const isRunning = this.corosync.loaded(member) !== undefined;
-      if (host !== undefined && isRunning) this.corosync.load(member, confOn(host.disk));
-    }
   }
 }
 
