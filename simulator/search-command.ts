@@ -50,6 +50,7 @@ export async function main(args: string[]): Promise<void> {
       ...(wish.kinds && { kinds: wish.kinds }),
       ...(wish.defect === undefined ? {} : { defect: wish.defect }),
       onProgress: printer(from),
+      onViolation: (found) => process.stdout.write(`${report(found, wish)}shrinking it\n`),
     });
     if (wish.kinds?.includes("sites")) process.stdout.write(overlapTable(result.overlaps));
     if (result.found) process.stdout.write(report(result.found, wish));

@@ -39,6 +39,8 @@ export interface SearchOptions {
   readonly kinds?: readonly Kind[];
   /** After each world. */
   readonly onProgress?: (progress: Progress) => void;
+  /** With the whole world, before it is shrunk. That can take minutes. */
+  readonly onViolation?: (found: Found) => void;
 }
 
 export interface Progress {
@@ -82,8 +84,10 @@ export async function search(options: SearchOptions): Promise<SearchResult> {
     faults += countFaults(world);
     const progress = { faults, worlds, overlaps };
     const name = `search-${kind}-${seed}-${index}`;
-    if (violation)
+    if (violation) {
+      options.onViolation?.({ kind, index, violation, scenario: scenarioFile(world, name, violation.kind) });
       return { ...progress, found: { kind, index, ...(await smallest(world, violation, name, REPLAYS[kind])) } };
+    }
     options.onProgress?.(progress);
     if (faults >= options.faults || played.reduce((sum, { ms }) => sum + ms, 0) >= seconds * 1000) return progress;
   }

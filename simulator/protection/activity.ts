@@ -9,6 +9,7 @@ import {
   type Guest,
   type GuestSnapshot,
   HA_RESOURCES,
+  type HAResource,
   hasEnded,
   type Migration,
   type Restore,
@@ -69,12 +70,16 @@ export class Activity {
   readonly #world: Stage;
   /** By the kind and the name of the object. */
   readonly #open = new Map<string, Operation>();
+  /** Guests under HA whose requested state has changed, and has not been reached. The request lasts through a failover. */
+  readonly #requested = new Map<string, "start" | "stop">();
 
   constructor(world: Stage) {
     this.#world = world;
   }
 
   written({ type, before, after }: StoreWrite): void {
+    if (type.plural === HA_RESOURCES.plural && before && after)
+      this.#resourceWritten(before as HAResource, after as HAResource);
     const open = OPEN[type.kind];
     if (open === undefined) return;
     const { name } = (after ?? (before as KubeObject)).metadata;
@@ -106,11 +111,21 @@ export class Activity {
     if (object === undefined || !this.#world.isPrimary(guest)) return kinds;
     const state = api.peek(HA_RESOURCES, key)?.status?.state ?? object.status?.lifecycle?.state;
     const runs = guests.nodesOf(guest).length > 0;
-    if (state === "Started" && !runs) kinds.push("start");
-    if (state === "RequestStop" && runs) kinds.push("stop");
+    const isReached = this.#requested.get(guest) === "start" ? runs : state === "Stopped";
+    if (isReached || state === "Error") this.#requested.delete(guest);
+    const requested = this.#requested.get(guest);
+    if (requested !== undefined) kinds.push(requested);
+    else if (state === "Started" && !runs) kinds.push("start");
+    else if (state === "RequestStop" && runs) kinds.push("stop");
     if ((state === "Migrate" || state === "Relocate") && !kinds.includes("migration")) kinds.push("migration");
     if (this.#changesVolumes(object)) kinds.push("volume-change");
     return kinds;
+  }
+
+  #resourceWritten(before: HAResource, { metadata: { name }, spec: { state } }: HAResource): void {
+    if (state === before.spec.state) return;
+    if (state === "Started" || state === "Stopped") this.#requested.set(name, state === "Started" ? "start" : "stop");
+    else this.#requested.delete(name);
   }
 
   /** A new volume gets its disk, and a removed one leaves the status, at the next start. */

@@ -1,5 +1,6 @@
 /** Counts how often two operations were in progress for the same guest, at either site. One that waits for the other is in progress too. */
 import { HA_RESOURCES } from "../../crds/index.ts";
+import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { OperationKind } from "../protection/activity.ts";
 import type { World } from "../world.ts";
@@ -49,7 +50,7 @@ const ACTIVITIES: Readonly<Record<OperationKind, Operation>> = {
   "volume-change": "VolumeChange",
 };
 
-/** An overlap that is shorter may be missed. */
+/** Transfers begin and end without a write to an object. A shorter overlap with one may be missed. */
 const SAMPLE_MS = 200;
 
 export class Overlaps {
@@ -63,10 +64,17 @@ export class Overlaps {
     this.#sites = sites;
   }
 
-  /** After each event. */
-  sample(): void {
+  afterEvent(): void {
+    if (this.#sites.time.now - this.#sampledAt >= SAMPLE_MS) this.#sample();
+  }
+
+  /** Snapshots, stops and refused requests end within milliseconds. */
+  written({ type }: StoreWrite): void {
+    if (type.kind !== "Lease") this.#sample();
+  }
+
+  #sample(): void {
     const { scenario, clusters, time } = this.#sites;
-    if (time.now - this.#sampledAt < SAMPLE_MS) return;
     this.#sampledAt = time.now;
     for (const guest of Object.keys(scenario.services)) {
       const active = [...clusters.values()].flatMap((cluster) => operationsAt(cluster, guest));

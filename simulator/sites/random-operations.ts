@@ -95,6 +95,8 @@ export function overlapping(pair: Pair): Motif {
     const more = [...random.some([random.pick(TRANSFERS)], 0.6), ...random.some([random.pick(OPERATIONS)], 0.5)];
     const all = new Set([...(random.chance(0.5) ? operations : operations.toReversed()), ...more]);
     const recipes = [...all].map((name) => RECIPES[name](random, seconds));
+    // A guest that was stopped for a restore has no stop left to overlap with it.
+    const isKept = (op: Op) => !(operations.includes("Stop") && op.state === "stopped");
     const gap = random.pick([0, 0, random.between(0, 1), random.between(0, 3), random.between(0, seconds / 3)]);
     const latency = Math.max(...recipes.map(({ latency = 0 }) => latency));
     const end = at + LEAD + latency + gap + seconds;
@@ -107,7 +109,7 @@ export function overlapping(pair: Pair): Motif {
       const requestAt = at + LEAD + latency - own + (i === 1 ? gap : 0);
       if (before === undefined && ends.length > 0) return [until(requestAt, request, ends)];
       const requests = withGuest(request).map((op) => ({ at: requestAt, op }));
-      return before === undefined ? requests : [until(at, before, ends), ...requests];
+      return before === undefined ? requests : [until(at, before.filter(isKept), ends), ...requests];
     });
   };
 }

@@ -8,7 +8,7 @@ import { SITE_MOTIFS } from "./random-site-faults.ts";
 
 /** Seconds. All guests run and have their copies by then. */
 const FIRST_OPERATION = 25;
-/** Half of the overlaps are drawn from this many pairs with the lowest counts. */
+/** Overlaps are drawn from this many pairs with the lowest counts: all while a pair has none, and later half. */
 const RAREST = 8;
 
 /** @param seen how often each pair of operations has overlapped in earlier worlds */
@@ -72,6 +72,7 @@ function randomServices(random: Random, sites: readonly string[][]): World["serv
 function randomHistory(random: Random, sites: readonly string[][], guests: string[], seen: PairCounts): Timed[] {
   const shuffled = PAIRS.map((pair) => ({ pair, rank: (seen[pair] ?? 0) + random.between(0, 1) }));
   const rarest = shuffled.sort((a, b) => a.rank - b.rank).slice(0, RAREST);
+  const share = PAIRS.every((pair) => seen[pair]) ? 0.5 : 1;
   // Most of what happens hits one guest. All have a snapshot and a backup to restore.
   const subject = random.pick(guests);
   const history: Timed[] = guests.flatMap((service) =>
@@ -81,11 +82,11 @@ function randomHistory(random: Random, sites: readonly string[][], guests: strin
   for (let count = random.int(2, 5); count > 0; count -= 1) {
     const nodes = random.pick(sites);
     const services = [random.chance(0.8) ? subject : random.pick(guests)];
-    const overlap = () => overlapping(random.chance(0.5) ? random.pick(rarest).pair : random.pick(PAIRS));
+    const overlap = () => overlapping(random.chance(share) ? random.pick(rarest).pair : random.pick(PAIRS));
     const scene = { random, nodes, services, at, node: () => random.pick(nodes) };
     const ops = random.chance(0.5) ? overlap()(scene) : random.pick(SITE_MOTIFS)(scene);
     // Virtual time is what costs, so another guest often has operations of its own meanwhile.
-    if (random.chance(0.3))
+    if (random.chance(0.6))
       ops.push(...overlap()({ ...scene, services: guests.filter((guest) => guest !== services[0]) }));
     history.push(...ops);
     const end = Math.max(at, ...ops.map((each) => each.at + Number(each.op.op === "during" ? each.op.seconds : 0)));

@@ -124,7 +124,7 @@ export class SiteWorld implements Sites {
     await time.runUntil(endTime * 1000, () => {
       for (const cluster of clusters.values()) cluster.afterEvent();
       this.#mirrorRules.afterEvent();
-      this.overlaps.sample();
+      this.overlaps.afterEvent();
       if (untilViolation && this.recorder.violation !== undefined) time.stop();
     });
     for (const cluster of clusters.values()) cluster.finish();
@@ -165,6 +165,7 @@ export class SiteWorld implements Sites {
   #written(cluster: World, write: StoreWrite): void {
     this.#mirrorRules.written(cluster, write);
     this.#progress.written(cluster, write);
+    this.overlaps.written(write);
   }
 
   #check(): void {
