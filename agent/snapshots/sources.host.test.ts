@@ -24,14 +24,15 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
     until("its record to go", async () => !(await site.sh("ls /var/lib/quorate/sources")).includes(uid));
   const untilFilled = (name: string) => until("its disks", () => site.get(GUESTS, name).status.volumes !== undefined);
 
-  async function add(name: string, vmid: number, storageName: string, labels = {}) {
+  async function add(name: string, vmid: number, storageName: string, labels = {}, beforeBinding = async (_uid) => {}) {
     const spec = {
       resources: { cpu: 1, memory: "96Mi" },
       machine: { driver: "QEMU", firmware: "UEFI", tpm: "Enabled" },
       volumes: ["root", "data"].map((name) => ({ name, storageName, size: "4Mi" })),
-      source: { backup: { storeName: "vault", guestName: "web" } },
+      source: { backup: { storeName: "vault", guestName: "web", id: "0123abcd" } },
     };
     const { metadata } = await site.create(GUESTS, name, { metadata: { labels }, spec });
+    await beforeBinding(metadata.uid);
     await site.setStatus(GUESTS, name, { nodeName: "n1", vmid });
     notify();
     return metadata;
@@ -85,6 +86,15 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
     await add("db", 203, "nas");
     await untilFilled("db");
     assert.deepEqual(await disks("nas", 203), names);
+  });
+
+  it("are completed on a shared storage after the loss of the node that began them", async () => {
+    const nas = site.parts.storages.of("nas");
+    await add("moved", 210, "nas", {}, (guest) =>
+      nas.ensureVolume({ vmid: 210, volume: "root" }, { sizeBytes: DISK_BYTES, guest }),
+    );
+    await untilFilled("moved");
+    assert.deepEqual(await disks("nas", 210), names);
   });
 
   const others = {

@@ -138,19 +138,14 @@ export class GuestSources {
     const { host, namespace, sets, fromBackup } = this.#options;
     const { name, uid = "", labels } = guest.metadata;
     const { volumes } = guestDefinition(guest, namespace);
-    const begun = { name, uid, volumes, isDone: false, isTemporary: labels?.[DRILL_LABEL] !== undefined };
     // No record names these disks, so nothing ever undoes them.
     if (guest.spec.source?.importedFrom !== undefined) {
       const filled = await importDisks(guest, this.#options);
       return this.#keep({ name, uid, volumes: [], filled, from: [], isDone: true, isTemporary: false });
     }
-    // Disks that no record explains may have been used, though a status from a backup does not know it.
-    for (const ref of volumes)
-      if ((await this.#storage(ref).inspect([ref]))[0]?.exists === true)
-        throw new QuorateError(
-          "NameTaken",
-          `volume "${ref.volume}" exists already. If an interrupted restore left it, delete it; if the guest has run with all its volumes, remove spec.source`,
-        );
+    const missing = await this.#missing(guest, volumes);
+    const isTemporary = labels?.[DRILL_LABEL] !== undefined;
+    const begun = { name, uid, volumes: isTemporary ? volumes : missing, isDone: false, isTemporary };
     // A Restore may give it the vmid of a guest that was removed with half a restore.
     await host.removeFile(journalFile(vmidOf(guest)));
     if (guest.spec.source?.backup !== undefined) {
@@ -187,6 +182,26 @@ export class GuestSources {
       await sets.close(fill.from, userOf(fill));
     }
     return this.#keep({ ...fill, dataTime: rfc3339(set.createdAt * 1000), isDone: true });
+  }
+
+  /**
+   * Disks that no record explains may have been used, though a status from a backup does not know it. So they are never
+   * replaced. A lost node may have left complete ones on a shared storage, which fit the rest if the source is fixed.
+   * @returns the volumes that have no disk @throws QuorateError NameTaken
+   */
+  async #missing({ metadata, spec: { source } }: Guest, volumes: readonly VolumeRef[]): Promise<VolumeRef[]> {
+    const isFixed = (source?.backup?.id ?? source?.snapshotName) !== undefined || volumes.length === 1;
+    const missing: VolumeRef[] = [];
+    for (const ref of volumes) {
+      const storage = this.#storage(ref);
+      if ((await storage.inspect([ref]))[0]?.exists !== true) missing.push(ref);
+      else if (!storage.shared || !isFixed || (await ownerOf(storage, ref)) !== metadata.uid)
+        throw new QuorateError(
+          "NameTaken",
+          `volume "${ref.volume}" exists already. If an interrupted restore left it, delete it; if the guest has run with all its volumes, remove spec.source`,
+        );
+    }
+    return missing;
   }
 
   /** @throws QuorateError DataMissing */
