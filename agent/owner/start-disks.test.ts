@@ -4,6 +4,7 @@ import { pino } from "pino";
 import type { Guest, GuestStatus } from "../../crds/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
+import { rememberHandover } from "../replication/handover-disks.ts";
 import { PlayedStorages } from "../storage/testing/played-storages.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
 import { prepareDisks } from "./start-disks.ts";
@@ -157,4 +158,39 @@ describe("the first start of a guest", () => {
   it("makes all of its disks", async () => {
     assert.deepEqual(await made({ volumes: ["root", "data"], status: {}, disks: {} }), ["root", "data"]);
   });
+});
+
+it("a failed start is repeated on a zvol that got back the writes before a live migration", async () => {
+  using host = new FakeHost();
+  const id = { vmid: 100, volume: "root", storage: "tank" };
+  const versions = [toldVersion(id, { name: RUN, id: "1", order: 1 })];
+  let disk = { incarnation: "7", replicaOf: "100-0" };
+  const storage = {
+    shared: false,
+    requireGuest: async () => {},
+    activate: async () => {},
+    inspect: async () => [{ id, exists: true, versions, ...disk }],
+    branches: {
+      list: async () => [{ name: "kept" }],
+      open: async () => ({}),
+      close: async () => {},
+      replace: async () => (disk = { incarnation: "8" }),
+    },
+  };
+  await rememberHandover(host, 100, { run: 2, volumes: [{ ref: id, version: "1", branch: "kept" }] });
+  const guest = {
+    metadata: { name: "web1", uid: "u1" },
+    spec: { volumes: [{ name: "root", storageName: "tank", size: "64Mi" }] },
+    status: { nodeName: "n2", vmid: 100, ...ranThere },
+  };
+  const options = {
+    clock: systemClock,
+    host,
+    node: "n2",
+    namespace: "lab",
+    storages: new PlayedStorages(() => storage),
+  };
+  await prepareDisks(guest, options);
+  assert.equal(disk.incarnation, "8");
+  assert.equal(await prepareDisks(guest, options), true);
 });

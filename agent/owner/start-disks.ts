@@ -25,7 +25,7 @@ import {
   type VolumeState,
 } from "../storage/index.ts";
 import { turnIntoCopy } from "./lineage.ts";
-import { isTakenOver, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
+import { isTakenOver, markReplaced, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
 
 export interface StartDisksOptions {
   readonly clock: Clock;
@@ -52,7 +52,8 @@ export async function prepareDisks(told: Guest, options: StartDisksOptions, isCh
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
     isFromCopies = await takeOver(guest, options, isChosen);
-    if (isFromCopies) await recoverHandover(options, vmidOf(guest), guest.metadata.uid);
+    const keepMark = () => markReplaced(options.host, options.namespace, guest.metadata.name);
+    if (isFromCopies) await recoverHandover(options, vmidOf(guest), guest.metadata.uid, keepMark);
   }
   for (const name of await emptied(guest, options)) fresh.add(name);
   if (fresh.size === 0) return isFromCopies;

@@ -15,6 +15,8 @@ export interface TakeOver {
   readonly startedAt?: string;
   /** The snapshot from which all volumes continue. */
   readonly set: string;
+  /** The disks get back the writes before a live migration. That gives a zvol another identity. */
+  readonly isReplaced?: true;
   readonly volumes: readonly {
     readonly volume: string;
     /** The identity of the volume. A copy that was sent anew has another one. */
@@ -55,7 +57,8 @@ export function isTakenOver(mark: TakeOver | undefined, guest: Guest, volumes: r
   if (mark === undefined || !isAfterLastRun(mark, guest)) return false;
   return volumes.every(({ id, incarnation, replicaOf, versions }) => {
     const taken = mark.volumes.find(({ volume }) => volume === id.volume);
-    if (taken === undefined || taken.guid !== incarnation) return false;
+    const isSame = taken?.guid === incarnation || (mark.isReplaced && replicaOf === undefined);
+    if (taken === undefined || !isSame) return false;
     return replicaOf === undefined
       ? versions.some((version) => version.id === taken.snapshot)
       : versions.at(-1)?.id === taken.snapshot;
@@ -82,6 +85,11 @@ export async function readTakeOver(host: Host, namespace: string, guest: string)
 
 export async function writeTakeOver(host: Host, namespace: string, mark: TakeOver): Promise<void> {
   await TAKEOVER.write(host, fileOf(namespace, mark.guest), mark);
+}
+
+export async function markReplaced(host: Host, namespace: string, guest: string): Promise<void> {
+  const mark = await readTakeOver(host, namespace, guest);
+  if (mark !== undefined) await writeTakeOver(host, namespace, { ...mark, isReplaced: true });
 }
 
 export async function removeTakeOver(host: Host, namespace: string, guest: string): Promise<void> {

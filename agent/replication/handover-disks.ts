@@ -40,8 +40,14 @@ export function forgetHandover(host: Host, vmid: number): Promise<void> {
 /**
  * For a guest that fails over to this node before the first run from its target has arrived. Its disks are at the
  * migration's snapshot, and get back what it wrote from then until the handover. It can be interrupted and repeated.
+ * @param beforeReplace awaited before the first disk is replaced
  */
-export async function recoverHandover(parts: Parts, vmid: number, uid: string | undefined): Promise<void> {
+export async function recoverHandover(
+  parts: Parts,
+  vmid: number,
+  uid: string | undefined,
+  beforeReplace?: () => Promise<void>,
+): Promise<void> {
   const { host, clock, log, storages } = parts;
   const handover = await FILE.read(host, pathOf(vmid));
   if (handover === undefined) return;
@@ -51,6 +57,7 @@ export async function recoverHandover(parts: Parts, vmid: number, uid: string | 
     log.warn({ vmid }, "the guest starts from the snapshot of its live migration, because a recovery point is missing");
     return forgetHandover(host, vmid);
   }
+  await beforeReplace?.();
   await rememberHandover(host, vmid, { ...handover, isBegun: true });
   for (const [i, { ref, branch }] of handover.volumes.entries()) {
     try {
