@@ -190,7 +190,7 @@ function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
   const { guests, inventory } = observed;
   const locks = new GuestLocks(options.clock);
   const slots = new TransferSlots(() => caches.cluster()?.spec.replication.maxParallelRuns ?? Infinity);
-  const departures = new Departures({ node: options.node, locks, slots, record: (name) => caches.record(name) });
+  const departures = new Departures({ ...options, locks, slots, record: (name) => caches.record(name) });
   const guest = (name: string) => {
     const cached = caches.guest(name);
     return cached && guests.latest(cached);
@@ -212,7 +212,7 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
   // A simulated host has no sockets, so it has peers only with a simulated network.
   const hasPeers = given.replication === undefined || given.peers !== undefined;
   const mirrors = hasPeers ? new NodeMirrors({ ...parts, shutdown: host.shutdown }, given.peers) : undefined;
-  const snapshots = snapshotParts(parts);
+  const snapshots = snapshotParts(parts, host);
   const owner = new GuestOwner({
     ...parts,
     media: (guest, signal) => media.of(guest, signal),
@@ -286,7 +286,7 @@ function sleepWatch(
   });
 }
 
-function snapshotParts(shared: SharedParts) {
+function snapshotParts(shared: SharedParts, { shutdown }: HostParts) {
   const { guests, host, release, replication, storages } = shared;
   const sets = new ConsistentSets({
     ...shared,
@@ -298,7 +298,9 @@ function snapshotParts(shared: SharedParts) {
   const backups = new NodeBackups({ ...parts, restic: `${programOnHost(release)}/bin/restic` });
   const snapshots = nodeSnapshots({ ...parts, fromBackup: (guest, signal) => backups.fill(guest, signal) });
   const run = async (signal: AbortSignal) => {
-    await Promise.all([snapshots.run(signal), backups.run(signal), watchDrills(parts, signal)]);
+    // A shutdown kills restic and unmounts shares. That must not count as a failure: the next agent resumes the work.
+    const whileUp = AbortSignal.any([signal, shutdown.begun]);
+    await Promise.all([snapshots.run(signal, whileUp), backups.run(whileUp), watchDrills(parts, signal)]);
   };
   return { sources: snapshots.sources, run, restores: () => sets.restores + backups.restores };
 }

@@ -21,6 +21,7 @@ import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { patchStatus } from "../runtime/index.ts";
 import { requireNoRestore } from "../snapshots/index.ts";
 import { changesBetween, type GuestVolume } from "../storage/index.ts";
+import { isResultOf } from "./catalog.ts";
 import {
   type BackupParts,
   clusterUidOf,
@@ -99,7 +100,13 @@ export async function upload(parts: BackupParts, backup: Backup, signal: AbortSi
       policy: spec.policyName,
       timeMs,
     };
-    const saved = await withStore(parts, spec.storeName, signal, (repository, store) => {
+    const saved = await withStore(parts, spec.storeName, signal, async (repository, store) => {
+      // An earlier attempt may have been interrupted after its upload.
+      const done = (await repository.listing(label)).stored.find((each) => isResultOf(parts, backup, each));
+      if (done !== undefined) {
+        await requireSameRepository(store, repository);
+        return { id: done.id, diskBytes: done.diskBytes, addedBytes: done.addedBytes };
+      }
       const order = {
         label,
         disks: source.disks,

@@ -28,6 +28,16 @@ export function isForeign(parts: BackupParts, { namespace, cluster, guest, uid }
   return cluster !== undefined && cluster !== clusterUidOf(parts);
 }
 
+/** Whether an upload for this object has made it. */
+export function isResultOf(parts: BackupParts, { metadata, spec, status }: Backup, found: StoredBackup): boolean {
+  const isOfItsTime =
+    status?.dataTime === undefined
+      ? found.timeMs >= Date.parse(metadata.creationTimestamp ?? "")
+      : found.timeMs === Date.parse(status.dataTime);
+  const isNamed = found.name === metadata.name && found.guest === spec.guestName;
+  return found.isComplete && isNamed && isOfItsTime && !isForeign(parts, found);
+}
+
 /** Creates and deletes Backups, so that each complete backup has one. @returns what the repository has */
 export async function syncBackups(parts: BackupParts, store: BackupStore, repository: Repository) {
   const { client, namespace, node } = parts;
@@ -44,7 +54,13 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
   const byId = new Map(all.filter(({ spec }) => spec.storeName === storeName).map((each) => [idOf(each), each]));
   for (const found of complete.values()) {
     const { id, guest: guestName, name, policy } = found;
-    const [known, namesake] = [byId.get(id), byName.get(name)];
+    const namesake = byName.get(name);
+    // Its node was lost between the upload and the report.
+    const isUnreported =
+      namesake?.status?.phase === "Failed" &&
+      namesake.spec.storeName === storeName &&
+      isResultOf(parts, namesake, found);
+    const known = byId.get(id) ?? (isUnreported ? namesake : undefined);
     if (known?.status?.id !== undefined) {
       await updateOwner(parts, known, found);
       continue;
@@ -56,7 +72,7 @@ export async function syncBackups(parts: BackupParts, store: BackupStore, reposi
     const policyName = policy === undefined || found.namespace !== namespace ? {} : { policyName: policy };
     const spec = { guestName, storeName, id, state: "Kept" as const, ...policyName };
     const object = known ?? (await client.create(BACKUPS, { metadata, spec }, { fieldManager: agentManager(node) }));
-    byName.set(object.metadata.name, object);
+    byName.set(object.metadata.name, { ...object, status: {} });
     await patchStatus(parts, BACKUPS, object, statusOfFound(parts, object, found));
   }
   return stored;

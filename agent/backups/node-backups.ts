@@ -27,7 +27,14 @@ interface Task {
 
 const BACKOFF = { baseMs: 2_000, maxMs: 300_000 };
 /** Failures that need no person. Half an hour of tries outlasts the lock of a dead restic. */
-const PASSING = new Set(["Locked", "StoreLocked", "ApiServerUnreachable", "ApiServerTimeout", "TooManyRequests"]);
+const PASSING = new Set([
+  "CommandAborted",
+  "Locked",
+  "StoreLocked",
+  "ApiServerUnreachable",
+  "ApiServerTimeout",
+  "TooManyRequests",
+]);
 const TRIES = 13;
 
 export class NodeBackups {

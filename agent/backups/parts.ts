@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import {
   BACKUP_STORES,
   type Backup,
@@ -32,6 +33,7 @@ export interface BackupParts
 
 export const STATE = PATHS.backups;
 const PROGRESS_MS = 3_000;
+const INSTALL_MS = 300_000;
 
 export async function withStore<T>(
   parts: BackupParts,
@@ -54,9 +56,23 @@ export async function withStore<T>(
   const secret = Object.fromEntries(
     Object.entries(found.data ?? {}).map(([key, value]) => [key, Buffer.from(value, "base64")]),
   );
+  await awaitRelease(parts, signal);
   const holder = holderOf(await bootOf(parts));
   const access = { host, program: parts.restic, store, secret, holder, signal };
   return withRepository(access, (repository) => work(repository, store));
+}
+
+/** Restic is in the host's copy of the release, which a new agent installs together with the keeper. */
+async function awaitRelease({ clock, host, node, restic }: BackupParts, signal: AbortSignal): Promise<void> {
+  const untilMs = clock.elapsedMs() + INSTALL_MS;
+  while (!(await host.folders.isThere(dirname(dirname(restic))))) {
+    if (clock.elapsedMs() > untilMs)
+      throw new QuorateError(
+        "StoreFailed",
+        `restic is not installed on ${node}; see the conditions of its ClusterNode`,
+      );
+    await clock.sleep(1_000, signal);
+  }
 }
 
 /** Another repository may appear at the same location, such as one below a mount point. */

@@ -2,7 +2,7 @@
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { type ExportOrder, listExports, type StoredExport, saveExport } from "./exports.ts";
 import { type FilesOrder, saveFiles } from "./files.ts";
-import type { StoredBackup } from "./format.ts";
+import type { Label, StoredBackup } from "./format.ts";
 import { load, type OpenBackup, openBackup, type Target, type WantedBackup } from "./load.ts";
 import { type Boot, removeDeadLock } from "./locks.ts";
 import { Restic } from "./restic.ts";
@@ -18,7 +18,7 @@ export interface Repository {
   /** @returns its id */
   create(): Promise<string>;
   /** Oldest first. `hasGaps`: some snapshots could not be read. */
-  listing(): Promise<{ stored: StoredBackup[]; hasGaps: boolean }>;
+  listing(of?: Pick<Label, "guest" | "namespace">): Promise<{ stored: StoredBackup[]; hasGaps: boolean }>;
   /** A small file of a backup. */
   read(id: string, file: string): Promise<string>;
   save(order: SaveOrder): Promise<Saved>;

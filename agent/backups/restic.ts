@@ -62,6 +62,7 @@ const REMEDIES = {
   StoreLocked: "another restic has locked it; the lock of one that was killed ends within 30 minutes",
   BackupIncomplete: "a file cannot be read, or the earlier backup does not have all unchanged pieces",
   StoreDamaged: "the repository has errors; see restic check, and the manual on backups",
+  CommandAborted: "restic was terminated",
   StoreFailed: "restic failed",
 } satisfies Partial<Record<Reason, string>>;
 
@@ -191,5 +192,6 @@ function reasonOf(command: string | undefined, code: number | null, said: string
   if (code === 10 || /bucket does not exist/i.test(said)) return "StoreMissing";
   if (command === "backup" && /no matching ID|failed to load snapshot/.test(said)) return "BackupIncomplete";
   if (command === "dump" && /cannot dump|loading tree/.test(said)) return "StoreDamaged";
+  if (code === null || code === 130) return "CommandAborted";
   return /repository contains errors/.test(said) ? "StoreDamaged" : "StoreFailed";
 }

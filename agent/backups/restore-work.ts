@@ -96,7 +96,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
     return completed(`${key.name} was restored before`);
   }
-  using download = await locks.acquire(key.name, { operation: "RestoreDownload", name }, signal);
+  const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
+  using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
   // A start must not wait until the download has ended.
   download.signal.addEventListener("abort", download.release);
   const guest = await stopped();
@@ -110,14 +111,19 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const source = await sourceOf(parts, restore);
   const { filled } = await withDisks(parts, { guest, source, restore, signal: download.signal }, async (disks) => {
     await stopped(guest);
-    await parts.stopped.whileStopped(key.name, name, async () => {
-      // It may have waited for a move, after which the disks here are a copy.
-      const now = await client.get(GUESTS, key);
-      if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
-      requireOwnDisks(parts, now);
-      download.signal.throwIfAborted();
-      await replaceAll(parts, guest, disks, uid);
-    });
+    await parts.stopped.whileStopped(
+      key.name,
+      name,
+      async () => {
+        // It may have waited for a move, after which the disks here are a copy.
+        const now = await client.get(GUESTS, key);
+        if (now === undefined || now.metadata.uid !== guest.metadata.uid) throw notStopped("was deleted meanwhile");
+        requireOwnDisks(parts, now);
+        download.signal.throwIfAborted();
+        await replaceAll(parts, guest, disks, uid);
+      },
+      isRepair,
+    );
   }).catch((error: unknown) => {
     if (!download.signal.aborted || signal.aborted) throw error;
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);

@@ -158,7 +158,7 @@ export class Holder {
         await activate(volumes, epoch, parts);
       });
     } else if (isReleased(mirror) && held.some(isOwn)) {
-      await this.#atRest(mirror, signal, async () => release((await heldOf(volumes, parts)).filter(isOwn), parts));
+      await this.#atRest(mirror, signal, async () => release(await heldOf(volumes, parts), parts));
       await recordEpoch(await heldOf(volumes, parts), epoch, parts);
     } else if (isReleased(mirror) && isBehind) await recordEpoch(held, epoch, parts);
     else return false;

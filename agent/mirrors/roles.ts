@@ -2,6 +2,7 @@
 import { QuorateError } from "../../lib/errors.ts";
 import { turnIntoCopy } from "../owner/index.ts";
 import { epochOn } from "../replication/index.ts";
+import { journalFile, readJournal } from "../snapshots/index.ts";
 import { type GuestVolume, inspectVolumes, ownerId, snapshotName, type VolumeState } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 import { driverOf, usableSet } from "./volumes.ts";
@@ -22,7 +23,11 @@ export function isOwn({ state }: Held): boolean {
 }
 
 /** Makes the guest's disks copies. What it wrote after their last snapshot gets one, and becomes a branch when the peer sends. */
-export async function release(own: readonly Held[], parts: MirrorParts): Promise<void> {
+export async function release(held: readonly Held[], parts: MirrorParts): Promise<void> {
+  const vmid = held[0]?.volume.vmid;
+  if (vmid !== undefined && (await readJournal(parts.host, vmid)) !== undefined)
+    return abandonRestore(vmid, held, parts);
+  const own = held.filter(isOwn);
   const ends = [];
   for (const { volume, state } of own) {
     const [{ replication }, newest] = [driverOf(parts, volume), state.versions.at(-1)];
@@ -37,6 +42,26 @@ export async function release(own: readonly Held[], parts: MirrorParts): Promise
     );
   for (const { volume, replication, newest } of ends)
     await replication.becomeCopy(volume, ownerId(volume.vmid, "mirror"), newest);
+}
+
+/** Partly restored disks must not become the newest copy. They are kept as branches of the last complete snapshot. */
+async function abandonRestore(vmid: number, held: readonly Held[], parts: MirrorParts): Promise<void> {
+  // A restore itself takes snapshots under this id, one volume after the other.
+  const states = held.map(({ state }) => ({
+    ...state,
+    versions: state.versions.filter(({ job }) => job !== `${vmid}-0`),
+  }));
+  const set = usableSet(states, held.length);
+  for (const { volume, state } of held.filter(isOwn)) {
+    const { replication } = driverOf(parts, volume);
+    const version = state.versions.find(({ name }) => name === set?.name);
+    // A branch is named after its second, and the restore may have made one a moment ago.
+    await parts.clock.sleep(1_000);
+    if (version === undefined) await replication.setAside(volume, parts.clock.wallMs());
+    else await replication.branchOff(volume, ownerId(vmid, "mirror"), version, parts.clock.wallMs(), true);
+    parts.replication.onKept();
+  }
+  await parts.host.removeFile(journalFile(vmid));
 }
 
 /** Raises the epoch that copies record. */
@@ -64,6 +89,8 @@ export async function activate(volumes: readonly GuestVolume[], epoch: number, p
   if (set === undefined || held[0] === undefined)
     throw new QuorateError("DataMissing", `node "${node}" has no complete copy of the guest`);
   const job = ownerId(held[0].volume.vmid, "mirror");
+  // Copies have replaced what an interrupted restore left. Its journal would block or roll back their data.
+  if (!found.some(isOwn)) await parts.host.removeFile(journalFile(held[0].volume.vmid));
   // It came with a run that did not complete, and would not fit the others.
   for (const { volume } of found.filter((one) => !held.includes(one) && !isOwn(one))) {
     await driverOf(parts, volume).replication.setAside(volume, clock.wallMs());

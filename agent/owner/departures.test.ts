@@ -9,9 +9,10 @@ const { signal } = new AbortController();
 
 function node() {
   const record = { nodeName: "n1", targetNodeName: "n2", command: { uid: "move" } };
-  const [locks, slots] = [new GuestLocks(new ManualClock()), new TransferSlots(() => 1)];
-  const departures = new Departures({ node: "n1", locks, slots, record: () => record });
-  return { record, locks, slots, departures, mirrors: () => !locks.whyBusy("web1", { operation: "Mirror" }) };
+  const clock = new ManualClock();
+  const [locks, slots] = [new GuestLocks(clock), new TransferSlots(() => 1)];
+  const departures = new Departures({ node: "n1", clock, locks, slots, record: () => record });
+  return { clock, record, locks, slots, departures, mirrors: () => !locks.whyBusy("web1", { operation: "Mirror" }) };
 }
 
 test("a guest is mirrored while it waits for its turn or a slot, and while its bulk is sent", async () => {
@@ -42,4 +43,18 @@ test("a restarted agent knows from the record that the final sync is complete", 
   const { record, mirrors } = node();
   Object.assign(record, { result: { uid: "move", outcome: "Ok" } });
   assert.equal(mirrors(), false);
+});
+
+test("a migration begins after 30 seconds although a first copy holds the only slot", async () => {
+  const { clock, slots, departures } = node();
+  slots.tryTake("Full");
+  let isSent = false;
+  const begun = departures.begin("web1", "n2", signal, async () => {
+    isSent = true;
+  });
+  await clock.advance(29_000);
+  assert.equal(isSent, false);
+  await clock.advance(1_000);
+  await begun;
+  assert.ok(isSent);
 });

@@ -1,8 +1,13 @@
 import type { HAResource } from "../../crds/index.ts";
+import type { Clock } from "../../lib/clock.ts";
 import type { GuestLock, GuestLocks, TransferSlots } from "../runtime/index.ts";
+
+/** Other transfers may hold their slots for hours, and a drain must not wait for them. */
+const SLOT_WITHIN_MS = 30_000;
 
 export interface DeparturesOptions {
   readonly node: string;
+  readonly clock: Clock;
   readonly locks: GuestLocks;
   readonly slots: TransferSlots;
   /** The CRM's record of a guest. */
@@ -40,14 +45,23 @@ export class Departures {
     signal: AbortSignal,
     bulk: ((signal: AbortSignal) => Promise<void>) | undefined,
   ): Promise<GuestLock> {
-    const { locks, slots } = this.#options;
+    const { locks } = this.#options;
     const name = `to ${target}`;
     // The slot comes first, so that the job with the same target runs until there is one.
-    using _slot = bulk && (await slots.take("Migration", signal));
+    using _slot = bulk && (await this.#takeSlot(signal));
     using transfer = await locks.acquire(guest, { operation: "MigrationTransfer", name, target }, signal);
     await bulk?.(transfer.signal);
     transfer.signal.throwIfAborted();
     return await locks.acquire(guest, { operation: "MigrationCutover", name }, signal);
+  }
+
+  #takeSlot(signal: AbortSignal) {
+    const { clock, slots } = this.#options;
+    const timer = new AbortController();
+    const slot = slots.tryTake("Migration");
+    return (
+      slot ?? slots.take("Migration", signal, clock.sleep(SLOT_WITHIN_MS, timer.signal)).finally(() => timer.abort())
+    );
   }
 
   /** Call it before the lock is released, when the target has all data. */

@@ -28,9 +28,15 @@ export interface StoppedGuests {
   /**
    * Replaces disks of a guest. Meanwhile it is neither started, nor moved, nor replicated.
    * @param restore names the restore in messages
+   * @param isRepair see `Holder`
    * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound
    */
-  readonly whileStopped: (guest: string, restore: string, work: () => Promise<void>) => Promise<void>;
+  readonly whileStopped: (
+    guest: string,
+    restore: string,
+    work: () => Promise<void>,
+    isRepair?: boolean,
+  ) => Promise<void>;
 }
 
 export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
@@ -57,10 +63,15 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
     },
-    whileStopped: async (name, restore, work) => {
+    whileStopped: async (name, restore, work, isRepair) => {
       // Also before the lock, so that a refused restore aborts no run.
       await requireStopped(name);
-      using _lock = await locks.acquire(name, { operation: "Restore", name: restore, timeoutMs: LOCK_WITHIN_MS });
+      using _lock = await locks.acquire(name, {
+        operation: "Restore",
+        name: restore,
+        isRepair,
+        timeoutMs: LOCK_WITHIN_MS,
+      });
       await requireStopped(name);
       // The agent's own report of a lock may have changed the Guest a moment ago.
       await beginRun(name).catch(async (error: unknown) => {

@@ -278,6 +278,7 @@ function isTakenOver({ order }: Version, { tookOverAt }: VolumeState): boolean {
  * source no longer has it. After a take-over, the source still has the versions that it got as a target. They stay until the new target has as
  * many recovery points as the retention asks for.
  * @param jobs the guest's jobs; absent: not known, so no version of another job is removed
+ * @param deleted the names of deleted GuestSnapshots. The target may have been away when they were destroyed
  */
 export function planCleanup(
   job: JobId,
@@ -286,6 +287,7 @@ export function planCleanup(
   retention: Retention,
   others: Others = ALL,
   jobs?: readonly JobId[],
+  deleted: readonly string[] = [],
 ): { source: VersionRef[]; target: VersionRef[] } {
   const base = newestCommon(source.versions, target.versions);
   if (base === undefined) return { source: [], target: [] };
@@ -294,7 +296,7 @@ export function planCleanup(
   const orphan = (version: Version) =>
     isAnotherJobs(version, job) && !isOwnerId(version.job) && jobs?.includes(version.job ?? "") === false;
   const stale = (version: Version) =>
-    !isUserId(version.job) &&
+    (!isUserId(version.job) || deleted.includes(version.name)) &&
     (jobs !== undefined || isOwnerId(version.job)) &&
     isAnotherJobs(version, job) &&
     !onSource.has(version.id);

@@ -275,7 +275,7 @@ class Run {
         for (const [i, volume] of volumes.entries()) {
           const [source, copy] = [here[i], there[i]];
           if (source === undefined || copy === undefined) continue;
-          const old = volume.old(source, copy);
+          const old = await volume.old(source, copy);
           onTarget.push(volume.tidyTarget(old.target).catch((error: unknown) => this.#untidy(error)));
           await volume.tidySource(source, old.source);
         }

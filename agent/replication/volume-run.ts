@@ -1,5 +1,6 @@
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { deletedSets } from "../snapshots/index.ts";
 import {
   type CopyMark,
   Guarantee,
@@ -252,11 +253,19 @@ export class VolumeRun {
   }
 
   /** What is to be removed from each side, after the run has been recorded. */
-  old(source: VolumeState, copy: VolumeState): ReturnType<typeof planCleanup> {
-    const { request, retention, others } = this.#context;
+  async old(source: VolumeState, copy: VolumeState): Promise<ReturnType<typeof planCleanup>> {
+    const { parts, request, retention, others } = this.#context;
     if (!this.#isMarked) return planMirrorCleanup(request.job, source, copy, retention, others);
     const here = this.#guarantee.afterArrival(source, this.#begun().newest);
-    return planCleanup(request.job, here, copy, retention, others, request.jobs);
+    return planCleanup(
+      request.job,
+      here,
+      copy,
+      retention,
+      others,
+      request.jobs,
+      await deletedSets(parts.host, this.ref.vmid),
+    );
   }
 
   async tidyTarget(old: readonly VersionRef[]): Promise<void> {

@@ -23,6 +23,7 @@ export class ShutdownWatch {
   /** The shutdown was announced by a signal, not by the file. Such a shutdown needs no answer and cannot be cancelled. */
   #signalled = false;
   #withdrawn = false;
+  readonly #begun = new AbortController();
   #beat = 0;
   #unitCheckedAt = Number.NEGATIVE_INFINITY;
 
@@ -32,6 +33,11 @@ export class ShutdownWatch {
 
   get requested(): boolean {
     return this.#request !== undefined;
+  }
+
+  /** Aborts when the host begins to go down. */
+  get begun(): AbortSignal {
+    return this.#begun.signal;
   }
 
   /** The shutdown was cancelled. This agent has released everything, so a new one must begin. */
@@ -89,6 +95,7 @@ export class ShutdownWatch {
     if (this.#request !== undefined) return;
     this.#request = request;
     this.#options.log.warn({ kind: request.kind }, "the host goes down");
+    this.#begun.abort();
     this.#options.onRequest();
   }
 }

@@ -17,7 +17,7 @@ import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { runReconciler, watchOf } from "../runtime/index.ts";
 import type { GuestVolume } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
-import { type Facts, recordOf, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
+import { type Facts, recordOf, rememberDeleted, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
 import { restoreAsAsked, volumesIn } from "./restores.ts";
 import type { ConsistentSet } from "./sets.ts";
 import { reachOf, replicated, say } from "./snapshot-status.ts";
@@ -144,7 +144,8 @@ export class GuestSnapshots {
 
   /** Destroys a set that is unwanted or was interrupted, and forgets one that has neither an object nor data here. */
   async #tidy(look: Look, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
-    const { sets } = this.#parts;
+    const { host, sets } = this.#parts;
+    if (isUnwanted) await rememberDeleted(host, vmidOf(look.guest), set);
     if (isUnwanted || facts === undefined) {
       await sets.release(look.volumes, set);
       look.sets = look.sets.filter(({ name }) => name !== set);

@@ -2,5 +2,6 @@
 export { takeSet } from "./consistent-set.ts";
 export { nodeSnapshots } from "./node-snapshots.ts";
 export type { SnapshotParts } from "./parts.ts";
+export { deletedSets } from "./records.ts";
 export { journalFile, readJournal, requireNoRestore, writeJournal } from "./restore-journal.ts";
 export { ConsistentSets } from "./sets.ts";

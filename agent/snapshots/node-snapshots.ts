@@ -6,8 +6,8 @@ import { GuestSources, type GuestSourcesOptions } from "./sources.ts";
 export function nodeSnapshots(options: SnapshotParts & GuestSourcesOptions) {
   const sources = new GuestSources(options);
   const snapshots = new GuestSnapshots(options);
-  const run = async (signal: AbortSignal) => {
-    await Promise.all([snapshots.run(signal), sources.run(signal)]);
+  const run = async (signal: AbortSignal, ofSources = signal) => {
+    await Promise.all([snapshots.run(signal), sources.run(ofSources)]);
   };
   return { sources, run };
 }

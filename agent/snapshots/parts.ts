@@ -25,6 +25,6 @@ export interface SnapshotParts
   /** See `StoppedGuests`. */
   readonly stopped: {
     isAtRest(guest: Guest): Promise<boolean>;
-    whileStopped(guest: string, restore: string, work: () => Promise<void>): Promise<void>;
+    whileStopped(guest: string, restore: string, work: () => Promise<void>, isRepair?: boolean): Promise<void>;
   };
 }

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type GuestSnapshot, type GuestSnapshotStatus, POLICY_LABEL, type SnapshotRestore } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
-import { PATHS, record, StateFile, text, textThat } from "../runtime/index.ts";
+import { list, PATHS, record, StateFile, text, textThat } from "../runtime/index.ts";
 
 const SET_NAME = /^quorate-([1-9]\d{0,8})-user-\d{8}T\d{6}Z$/;
 
@@ -93,4 +93,20 @@ export class SnapshotRecords {
   #file(set: string): string {
     return `${PATHS.snapshots}/${this.#namespace}.${set}.json`;
   }
+}
+
+/** Half a year of hourly snapshots. */
+const MAX_DELETED = 4096;
+/** Without the list, replication destroys no snapshot on a copy. */
+const DELETED = new StateFile<readonly string[]>(list(text), { use: undefined });
+
+/** The sets of a guest whose GuestSnapshots were deleted. Replication destroys them on copies that were away then. */
+export async function deletedSets(host: Host, vmid: number): Promise<readonly string[]> {
+  return (await DELETED.read(host, `${PATHS.snapshots}/deleted-${vmid}`)) ?? [];
+}
+
+export async function rememberDeleted(host: Host, vmid: number, set: string): Promise<void> {
+  const sets = await deletedSets(host, vmid);
+  if (!sets.includes(set))
+    await DELETED.write(host, `${PATHS.snapshots}/deleted-${vmid}`, [...sets, set].slice(-MAX_DELETED));
 }

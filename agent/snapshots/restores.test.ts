@@ -30,14 +30,19 @@ test("half a restore stays locked while the guest runs elsewhere, until replicat
   assert.equal(journal, undefined);
 });
 
-test("half a restore is given up when the peer has taken the guest over", async () => {
-  let journal: string | undefined = JSON.stringify({ vmid: 100, set: "s", volumes: [] });
-  const host = { readFile: async () => journal, removeFile: async () => (journal = undefined) };
-  const locks = new GuestLocks(systemClock);
-  locks.addState(() => ({ operation: "Standby" }));
+test("half a restore is resumed during a handover, and keeps its journal at a standby", async () => {
+  const journal = JSON.stringify({ vmid: 100, set: "s", volumes: [] });
+  const host = { readFile: async () => journal, removeFile: () => assert.fail("the journal was removed") };
   const guest = { metadata: { name: "web1" }, status: { vmid: 100, lastNodeName: "n1" } };
-  await restoreAsAsked({ host, node: "n1", locks, stopped }, guest, [], new Map(), new AbortController().signal);
-  assert.equal(journal, undefined);
+  const resume = (operation) => {
+    const locks = new GuestLocks(systemClock);
+    locks.addState(() => ({ operation }));
+    const whileStopped = (name, _, __, isRepair) => locks.acquire(name, { operation: "Restore", isRepair });
+    const parts = { host, node: "n1", locks, stopped: { whileStopped } };
+    return restoreAsAsked(parts, guest, [], new Map(), new AbortController().signal);
+  };
+  await resume("Handover");
+  await assert.rejects(resume("Standby"), { reason: "NotPrimary" });
 });
 
 test("a GuestSnapshot is no duplicate, whatever it holds", async () => {

@@ -38,8 +38,11 @@ export async function restoreAsAsked(
   };
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
-  if (left?.set !== undefined && !isAbandoned)
-    await stopped.whileStopped(guest.metadata.name, `of snapshot ${left.set}`, () => complete(left));
+  if (left?.set !== undefined && !isAbandoned) {
+    // A promotion may end the journal while this waits for the lock.
+    const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
+    await stopped.whileStopped(guest.metadata.name, `of snapshot ${left.set}`, resume, true);
+  }
   for (const [i, { status }] of objects.entries()) {
     const { restore } = records.get(status?.snapshotName ?? "") ?? {};
     if (restore !== undefined && restore.request > (status?.restore?.request ?? 0)) await answer(i, restore);
@@ -50,11 +53,12 @@ export async function restoreAsAsked(
     if (nodeName !== node || (request <= (restore?.request ?? 0) && restore?.state !== "Running")) continue;
     try {
       if (restore?.request === request) throw refused("it was interrupted, and given up; ask again");
-      parts.locks.check(guest.metadata.name, { operation: "Restore" });
+      const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
+      parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
       // Checked before too, because `whileStopped` makes the copies count as older.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
-      await stopped.whileStopped(guest.metadata.name, `of snapshot ${object.metadata.name}`, work);
+      await stopped.whileStopped(guest.metadata.name, `of snapshot ${object.metadata.name}`, work, isRepair);
     } catch (error) {
       if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest)))?.set !== undefined)) throw error;
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
@@ -71,9 +75,7 @@ export async function restoreAsAsked(
 
 /** A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the mixture here. */
 async function abandon(parts: SnapshotParts, guest: Guest, left: AnyJournal): Promise<boolean> {
-  const { host, locks, node, storages } = parts;
-  // The peer's data replace the mixture. Resumed after a failback, the restore would roll them back.
-  if (locks.isHeld(guest.metadata.name, "Standby")) return host.removeFile(journalFile(left.vmid)).then(() => true);
+  const { host, node, storages } = parts;
   if (left.abandonedInRun === undefined && (guest.status?.lastNodeName ?? node) === node) return false;
   const runs: number[] = [];
   for (const ref of storages.localVolumes(guest)) {

@@ -1,4 +1,4 @@
-/** The sets of users, backups and mirrors. Replication takes them to every copy. It removes them there once the guest's own disks lack them, except those of users. */
+/** The sets of users, backups and mirrors. Replication takes them to every copy. It removes them there once the guest's own disks lack them, those of users only if they were deleted. */
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Host } from "../host/index.ts";

@@ -46,6 +46,24 @@ const HISTORIES = {
     ends: ["snapshot Available", "clone Filled", "drill Passed", "snapshot Destroyed"],
     ...{ end: 45, starts: ["m200 node1"], defect: "drill-keeps-disks", by: "leak" },
   },
+  "a snapshot that is deleted while a copy is away does not return when the guest fails over there": {
+    steps: {
+      8: op("snapshot.take"),
+      25: { op: "agent.kill", node: "node2" },
+      26: op("snapshot.delete"),
+      40: { op: "agent.ensure", node: "node2" },
+      75: power("node1", false),
+    },
+    ...{ long: true, end: 125, ends: ["snapshot Available", "snapshot Destroyed"], starts: ["m101 node2"] },
+  },
+  "a backup continues after an orderly reboot of its node, and is listed once": {
+    steps: {
+      7: { op: "store.reach", seconds: 5 },
+      8: op("backup.take"),
+      12: { op: "node.reboot", node: "node1" },
+    },
+    ...{ long: true, end: 80, ends: ["backup Completed"], starts: ["m101 node1"] },
+  },
   "a backup waits out an outage of its store, and one that begins during the outage fails": {
     steps: {
       8: op("backup.take"),

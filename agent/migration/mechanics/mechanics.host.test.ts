@@ -169,7 +169,13 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   };
   const locks = new GuestLocks(clock);
   const parts = {
-    departures: new Departures({ node, locks, slots: new TransferSlots(() => 1), record: () => undefined }),
+    departures: new Departures({
+      node,
+      clock: systemClock,
+      locks,
+      slots: new TransferSlots(() => 1),
+      record: () => undefined,
+    }),
     node,
     namespace: "lab",
     host,

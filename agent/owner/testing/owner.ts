@@ -24,7 +24,13 @@ export class OwnerOfPlayedDisks extends GuestOwner {
   constructor(options: Omit<GuestOwnerOptions, "departures" | "locks" | "memory" | "storages">) {
     const { clock, host, namespace, node } = options;
     const locks = new GuestLocks(clock);
-    const departures = new Departures({ node, locks, slots: new TransferSlots(() => 4), record: () => undefined });
+    const departures = new Departures({
+      node,
+      clock,
+      locks,
+      slots: new TransferSlots(() => 4),
+      record: () => undefined,
+    });
     const all = {
       ...options,
       locks,

@@ -69,9 +69,12 @@ export interface Holder {
   readonly name?: string | undefined;
   /** The node that it sends to. Two transfers to one node never overlap. */
   readonly target?: string | undefined;
+  /** A restore of disks that an interrupted restore has left mixed. A handover cannot end without it. */
+  readonly isRepair?: boolean | undefined;
 }
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
+  if (request.isRepair && holder.operation === "Handover") return "Runs";
   const row = CONFLICTS[holder.operation];
   const listed = (["Waits", "Refused", "Aborts"] as const).find((cell) => row[cell]?.includes(request.operation));
   return listed ?? (holder.target !== undefined && holder.target === request.target ? "Waits" : "Runs");

@@ -20,23 +20,31 @@ export class TransferSlots {
   }
 
   tryTake(kind: TransferKind): TransferSlot | undefined {
-    if (!this.isFree(kind)) return undefined;
+    return this.isFree(kind) ? this.#add(kind) : undefined;
+  }
+
+  #add(kind: TransferKind): TransferSlot {
     const entry = { kind };
     this.#taken.add(entry);
     const release = () => void (this.#taken.delete(entry) && this.#offer());
     return { release, [Symbol.dispose]: release };
   }
 
-  async take(kind: TransferKind, signal: AbortSignal): Promise<TransferSlot> {
-    signal.throwIfAborted();
+  /** @param overdue when it resolves, the request gets a slot beyond the limit */
+  async take(kind: TransferKind, signal: AbortSignal, overdue?: Promise<void>): Promise<TransferSlot> {
     const { promise, resolve, reject } = Promise.withResolvers<TransferSlot>();
     const giveUp = () => this.#waiting.delete(attempt) && reject(signal.reason);
     const attempt = () => {
-      const slot = this.tryTake(kind);
+      const slot = signal.aborted ? undefined : this.tryTake(kind);
       if (slot !== undefined && this.#waiting.delete(attempt)) resolve(slot);
     };
     this.#waiting.add(attempt);
     signal.addEventListener("abort", giveUp);
+    if (signal.aborted) giveUp();
+    overdue?.then(
+      () => this.#waiting.delete(attempt) && resolve(this.#add(kind)),
+      () => {},
+    );
     attempt();
     return promise.finally(() => signal.removeEventListener("abort", giveUp));
   }
