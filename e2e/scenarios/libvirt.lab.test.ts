@@ -80,8 +80,7 @@ describe("a domain of libvirt", { skip: whyNoLab() ?? false }, () => {
     await installed.apply({ kind: "Guest", metadata, spec }, { kind: "HAResource", metadata });
     await installed.untilRunning(NAME, PATIENCE_MS, "n1");
     assert.equal((await virsh(lab.host("n1"), "list --transient --name")).trim(), DOMAIN);
-    const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
-    address = /inet (\S+)/.exec(await installed.inGuest(lab.host("n1"), NAME, line, PATIENCE_MS))?.[1] ?? "";
+    address = await installed.addressOf(lab.host("n1"), NAME, PATIENCE_MS);
     assert.match(await installed.plugin("logs", NAME), /READY/);
     const job = { guestName: NAME, targetNodeName: "n2", schedule: "sun 03:00" };
     await installed.apply({ kind: "ReplicationJob", metadata: { name: `${NAME}.n2` }, spec: job });

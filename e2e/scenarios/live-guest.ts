@@ -49,8 +49,7 @@ export async function startLiveGuest(installed: Installed, guest: LiveGuest): Pr
   };
   await installed.apply({ kind: "Guest", metadata, spec }, { kind: "HAResource", metadata });
   const host = installed.lab.host(await installed.untilRunning(name, PATIENCE_MS));
-  const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
-  const address = /inet (\S+)/.exec(await installed.inGuest(host, name, line, PATIENCE_MS))?.[1] ?? "";
+  const address = await installed.addressOf(host, name, PATIENCE_MS);
   for (const node of copies) await addCopy(installed, name, node);
   return address;
 }

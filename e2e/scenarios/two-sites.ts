@@ -52,9 +52,8 @@ export class Place {
 
   /** Once the guest runs here, a client goes on after the records that it has. @returns also their number on each volume */
   async write(): Promise<{ client: RecordClient; found: readonly number[] }> {
-    const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
     const host = this.site.lab.host(await this.installed.untilRunning(GUEST, PATIENCE_MS));
-    const address = /inet (\S+)/.exec(await this.installed.inGuest(host, GUEST, line, PATIENCE_MS))?.[1] ?? "";
+    const address = await this.installed.addressOf(host, GUEST, PATIENCE_MS);
     const { client, found } = await RecordClient.connect(this.site.lab, address);
     await client.writesOn();
     return { client, found: found.last };

@@ -276,6 +276,12 @@ export class Installed {
     });
   }
 
+  /** The IPv4 address of a tiny guest. */
+  async addressOf(host: LabHost, guest: string, deadlineMs: number): Promise<string> {
+    const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
+    return /inet (\S+)/.exec(await this.inGuest(host, guest, line, deadlineMs))?.[1] ?? "";
+  }
+
   /** Asks for the guest to be moved by a restart. Returns at once. */
   async migrate(guest: string, target: string): Promise<void> {
     await this.kubectl(["create", "-f", "-"], {

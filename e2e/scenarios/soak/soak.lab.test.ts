@@ -17,8 +17,10 @@ import {
   LAB_OPTIONS,
   MACHINE,
   PATIENCE_MS,
+  STORE,
   useAllFeatures,
 } from "../all-features.ts";
+import { recoverDeletedNamespace, recoverFromStore } from "../recovery.ts";
 import { ProcessWatch } from "../twice.ts";
 import { explainFailures } from "../web1.ts";
 import { ACTIONS, Violation } from "./actions.ts";
@@ -28,6 +30,7 @@ import { Ledger } from "./ledger.ts";
 import { log, Soak } from "./soak.ts";
 
 const SEEDS = (process.env.QUORATE_SEED ?? `${randomInt(2 ** 31)}`).split(",").map(Number);
+const VALUES = ["relay.enabled=false"];
 const ACTIONS_IN_A_ROUND = 6;
 const SPREAD_MS = 15_000;
 
@@ -43,11 +46,10 @@ describe("all features under random faults", { skip: whyNoLab() ?? false }, () =
     assert.ok(SEEDS.every(Number.isInteger), "QUORATE_SEED must be whole numbers");
     lab = await labUp({ ...LAB_OPTIONS, name: "soak" });
     watch = new ProcessWatch(lab);
-    installed = await Installed.install(lab, { values: ["relay.enabled=false"] });
+    installed = await Installed.install(lab, { values: VALUES });
     const clusters = clustersOf(lab);
     await useAllFeatures(installed, clusters);
-    const line = "ip -4 -o address show eth0 | grep -o 'inet [0-9.]*'";
-    const [, address] = /inet (\S+)/.exec(await installed.inGuest(lab.host("n1"), MACHINE, line, PATIENCE_MS));
+    const address = await installed.addressOf(lab.host("n1"), MACHINE, PATIENCE_MS);
     soak = new Soak(clusters, [
       { name: MACHINE, ledger: new Ledger(lab, address), saved: [] },
       { name: CONTAINER, ledger: new Ledger(lab, CONTAINER_ADDRESS), saved: [] },
@@ -134,4 +136,15 @@ describe("all features under random faults", { skip: whyNoLab() ?? false }, () =
       await playRound([]);
     });
   }
+
+  it("are recovered by the manual after their namespace was deleted", async () => {
+    await soak.east.apply("BackupPolicy", "often", { guestSelector: {}, storeName: STORE, schedule: "*/1" });
+    await recoverDeletedNamespace(lab, installed);
+  });
+
+  it("are recovered from the store alone after Kubernetes was lost, without a restart or a lost record", async () => {
+    await recoverFromStore(lab, installed, VALUES);
+    for (const { name, ledger } of soak.subjects) await ledger.untilWriting(name);
+    assert.deepEqual([soak.subjects.flatMap(({ ledger }) => ledger.losses), watch.most], [[], 1]);
+  });
 });
