@@ -47,19 +47,25 @@ export function conditionWrite<T extends Conditioned>(
   manager: string,
   now: string,
 ): Write | undefined {
-  const { metadata, status } = object;
   const before = findCondition(object, finding.type);
-  const { generation, uid, resourceVersion } = metadata;
   const isSame = before?.reason === finding.reason && before.message === finding.message;
-  if (isSame && before.observedGeneration === generation) return undefined;
+  if (isSame && before.observedGeneration === object.metadata.generation) return undefined;
+  return conditionPatch(type, object, finding, manager, now);
+}
+
+/** As `conditionWrite`, but in any case, and with further `fields` of the status in the same write. */
+export function conditionPatch<T extends Conditioned>(
+  type: ResourceType<T>,
+  { metadata, status }: T,
+  finding: Finding,
+  manager: string,
+  now: string,
+  fields: object = {},
+): Write {
+  const { generation, uid, resourceVersion } = metadata;
   const others = (status?.conditions ?? []).filter((one) => one.type !== finding.type);
   const conditions = [...conditionsOf([finding], status?.conditions, generation, now), ...others];
-  const write = patch(
-    type,
-    metadata,
-    { metadata: { uid, resourceVersion }, status: { conditions } },
-    manager,
-    "status",
-  );
+  const change = { metadata: { uid, resourceVersion }, status: { ...fields, conditions } };
+  const write = patch(type, metadata, change, manager, "status");
   return others.length === 0 ? write : { ...write, repeats: others.map((one) => `status.conditions[${one.type}]`) };
 }

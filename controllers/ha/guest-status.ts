@@ -11,9 +11,9 @@ import {
   type VmidTwins,
   vmidNotUnique,
 } from "../../crds/index.ts";
-import { patch, type Write } from "../../kube/index.ts";
+import type { Write } from "../../kube/index.ts";
 import { bind, type Given, NOT_PLACED } from "../binding.ts";
-import { conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
+import { conditionPatch, conditionsOf, conditionWrite, type Finding } from "../conditions.ts";
 
 export const VMID_UNIQUE = "VmidUnique";
 
@@ -99,14 +99,12 @@ export function firstWord(guest: Guest, ready: Finding, now: string): Write | un
  * @returns undefined where it says so already
  */
 export function withdrawal(guest: Guest, now: string): Write | undefined {
-  const { metadata, status } = guest;
-  const { uid, resourceVersion } = metadata;
+  const { status } = guest;
   if (findCondition(guest, "Ready")?.reason === NOT_CONFIRMED) return undefined;
   const message = `it was ${status?.state ?? "not reported"} on ${status?.nodeName}, and nobody has confirmed that since ${now}: the host is lost, or has no quorum`;
-  const conditions = withUnknownReady(guest, NOT_CONFIRMED, message, now);
   const unlocked = status?.lockHolder && { lock: manualLock(guest) ?? null, lockHolder: null };
-  const change = { metadata: { uid, resourceVersion }, status: { state: "Unknown", conditions, ...unlocked } };
-  return patch(GUESTS, metadata, change, MANAGERS.haGuests, "status");
+  const fields = { state: "Unknown", ...unlocked };
+  return conditionPatch(GUESTS, guest, unknownReady(NOT_CONFIRMED, message), MANAGERS.haGuests, now, fields);
 }
 
 /**
@@ -116,12 +114,10 @@ export function withdrawal(guest: Guest, now: string): Write | undefined {
 export function rebind(guest: Guest, given: Given, now: string): Write {
   if (findCondition(guest, "Ready")?.status !== "True") return bind(guest, given, MANAGERS.ha);
   const message = `it ran on ${guest.status?.nodeName}, and the agent of ${given.nodeName} has not reported it yet`;
-  const conditions = withUnknownReady(guest, NODE_CHANGED, message, now);
-  return bind(guest, { ...given, ...(given.run === undefined && { state: "Unknown" }), conditions }, MANAGERS.ha);
+  const fields = { ...given, ...(given.run === undefined && { state: "Unknown" }) };
+  return conditionPatch(GUESTS, guest, unknownReady(NODE_CHANGED, message), MANAGERS.ha, now, fields);
 }
 
-function withUnknownReady({ metadata, status }: Guest, reason: string, message: string, now: string) {
-  const finding: Finding = { type: "Ready", status: "Unknown", reason, message };
-  const others = (status?.conditions ?? []).filter(({ type }) => type !== "Ready");
-  return [...conditionsOf([finding], status?.conditions, metadata.generation, now), ...others];
+function unknownReady(reason: string, message: string): Finding {
+  return { type: "Ready", status: "Unknown", reason, message };
 }
