@@ -18,6 +18,7 @@ import {
   MACHINE,
   PATIENCE_MS,
   STORE,
+  untilCopied,
   useAllFeatures,
 } from "../all-features.ts";
 import { recoverDeletedNamespace, recoverFromStore } from "../recovery.ts";
@@ -133,7 +134,7 @@ describe("all features under random faults", { skip: whyNoLab() ?? false }, () =
     it(`leave backups that all restore, and nothing else (QUORATE_SEED=${seed})`, async () => {
       await requireRestorableBackups(soak);
       await requireNoLeaks(soak);
-      await playRound([]);
+      await playRound([() => untilCopied(soak.east)]);
     });
   }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Guest, GuestMirror, HAResource, ReplicationJob } from "../../../crds/index.ts";
 import { waitFor } from "../../../lab/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
-import { type Administrator, type Clusters, INTERVAL_SECONDS, PATIENCE_MS, untilCopied } from "../all-features.ts";
+import { type Administrator, type Clusters, INTERVAL_SECONDS, PATIENCE_MS } from "../all-features.ts";
 import { isWithin, type Ledger, type Span } from "./ledger.ts";
 
 /** What a failover may lose beyond the jobs' interval. It covers a restart of the agents on this machine. */
@@ -130,7 +130,12 @@ export class Soak {
       await east.kubectl(`patch haresource ${name} --type=merge -p {"spec":{"state":"Started"}}`);
       await ledger.untilWriting(name);
     }
-    await untilCopied(east);
+    // A requested run is reported at once, a scheduled one up to a minute later.
+    await Promise.all(
+      ["replication run --all --follow", "mirror run all"].map((run) => until(run, () => east.quorate(run))),
+    );
+    const logs = await east.kubectl("logs -n quorate-system -l app.kubernetes.io/name=quorate --tail=-1");
+    assert.equal(logs.match(/^.*"class":"bug".*$/m)?.[0], undefined);
   }
 
   async #lastFailover({ name }: Subject): Promise<string> {
