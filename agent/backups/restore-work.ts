@@ -90,6 +90,9 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const completed = (message: string) => phaseOf(parts, restore, "Completed", { reason: "Completed", message });
   const { uid = "", name } = restore.metadata;
   const done = await host.readFile(`${RESTORED}/${uid}`);
+  const bound = await client.get(GUESTS, key);
+  // On a node that the guest has left, the lock is refused for as long as it stays away.
+  if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
     const vmid = Number(done);
     const left = await readJournal(host, vmid);
