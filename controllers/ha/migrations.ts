@@ -128,33 +128,32 @@ const OWNED = [
   "downtimeMilliseconds",
 ] as const;
 
+/** What the source reports of the live migration that is under way, or else of the one that has arrived. */
+function sourceReport({ sourceNodeName }: MigrationStatus, { spec }: Migration, facts: ForceFacts, isMoving: boolean) {
+  const record = named(facts.state.guests, spec.guestName);
+  return reportsIn(facts.objects.leases)
+    .filter(({ guest, node, source }) => guest === spec.guestName && node === source && node === sourceNodeName)
+    .find(({ uid, run }) => (isMoving ? uid === record?.command.uid : run === record?.arrivedRun));
+}
+
 /** Adds how the guest moves, and the figures of a live migration. */
 function withMode(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus {
-  const { state, objects } = facts;
-  const { guestName } = migration.spec;
-  const record = named(state.guests, guestName);
+  const record = named(facts.state.guests, migration.spec.guestName);
   const isMoving = record?.command.request === uidOf(migration);
   if (!(isMoving ? record.state === "Migrate" : migration.status?.mode === "Live"))
     return { ...status, conditions: [...(status.conditions ?? []), ...notLive(migration, isMoving, facts)] };
-  const report = reportsIn(objects.leases).find(
-    ({ guest, node, source, uid, run }) =>
-      guest === guestName && node === source && (isMoving ? uid === record.command.uid : run === record?.arrivedRun),
-  );
+  const report = sourceReport(status, migration, facts, isMoving);
   const hasArrived = record?.node === migration.spec.targetNodeName;
-  const isOwn = report?.source === status.sourceNodeName && (isMoving || hasArrived);
-  const { phase = "Preparing", ...figures } = figuresOf(isOwn ? report : undefined, migration.status);
+  const { phase = "Preparing", ...figures } = figuresOf(isMoving || hasArrived ? report : undefined, migration.status);
   const shown = status.state === "Running" && { phase: hasArrived ? "HandedOver" : phase };
   return { ...status, mode: "Live", ...figures, ...shown };
 }
 
 /** The target may report the guest before the source reports the downtime. Undefined: the end waits briefly for that. */
-function withDowntime(status: MigrationStatus, { spec }: Migration, facts: ForceFacts): MigrationStatus | undefined {
+function withDowntime(status: MigrationStatus, migration: Migration, facts: ForceFacts): MigrationStatus | undefined {
   if (status.state !== "Succeeded" || status.mode !== "Live" || status.downtimeMilliseconds !== undefined)
     return status;
-  const { arrivedRun } = named(facts.state.guests, spec.guestName) ?? {};
-  const report = reportsIn(facts.objects.leases).find(
-    ({ guest, node, run }) => guest === spec.guestName && node === status.sourceNodeName && run === arrivedRun,
-  );
+  const report = sourceReport(status, migration, facts, false);
   if (report?.downtimeMilliseconds !== undefined)
     return { ...status, downtimeMilliseconds: report.downtimeMilliseconds };
   const isRecent = facts.wallMs - Date.parse(status.completionTime ?? "") < DOWNTIME_WITHIN_MS;
