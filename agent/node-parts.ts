@@ -26,7 +26,7 @@ import { otherMembers } from "./ha/index.ts";
 import { Images } from "./images/index.ts";
 import { Inventory } from "./inventory/index.ts";
 import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
-import { clusterRecords, HostMechanics, LiveMoves, type Mechanics } from "./migration/index.ts";
+import { clusterRecords, HostMechanics, LiveMoves, Marks, type Mechanics } from "./migration/index.ts";
 import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
 import { Departures, GuestMedia, GuestOwner, type StartPermit, stoppedGuests } from "./owner/index.ts";
@@ -155,31 +155,34 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const health = new GuestHealth({ namespace, clock, log, drivers, memory, isKeptRunning });
-  const guests = new GuestWatch({
-    ...options,
-    drivers,
-    memory,
-    health,
-    guests: () => caches.guests(),
-    onFault: (regarding, { reason, message: note }) =>
-      events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
-  });
-  machineEvents.on("change", () => void guests.look().catch(() => {}));
   const inventory = new Inventory({
     ...options,
     caches,
     storages,
     members: () => otherMembers(parts.corosync.quorum, []).length,
     forget: (removal) => memory.forget(removal),
-    isInUse: async (vmid) =>
-      (await remembered(host, namespace)).some((known) => known.vmid === vmid && guests.running(known.guest) !== false),
+    isInUse: async (vmid) => {
+      const known = (await remembered(host, namespace)).filter((each) => each.vmid === vmid);
+      const here = known.length === 0 ? undefined : await drivers.here(caches.guests(), namespace, options.node);
+      return known.some(({ guest }) => (here?.get(guest)?.state ?? "Stopped") !== "Stopped");
+    },
   });
-  guests.observe({
+  const marks = new Marks(host, namespace);
+  const guests = new GuestWatch({
+    ...options,
+    drivers,
+    memory,
+    health,
+    guests: () => caches.guests(),
+    migrations: marks,
     runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     whySpared: (guest) =>
       whyHangIsSpared(guest, caches.cluster(), caches.resource(guest.metadata.name), inventory.storages),
+    onFault: (regarding, { reason, message: note }) =>
+      events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
   });
-  return { ...made, load, memory, health, guests, inventory };
+  machineEvents.on("change", () => void guests.look().catch(() => {}));
+  return { ...made, load, memory, health, guests, inventory, marks };
 }
 
 /** What all operations on guests share. */
@@ -265,9 +268,7 @@ function liveMoves(parts: SharedParts, { caches, corosync, keeper, shutdown }: H
     goesDown: () => shutdown.requested,
     members: () => (corosync.quorate() ? otherMembers(corosync.quorum, caches.nodes()) : []),
   });
-  const moves = new LiveMoves({ ...parts, mechanics, records });
-  parts.guests.observe({ migrations: () => moves });
-  return moves;
+  return new LiveMoves({ ...parts, mechanics, records });
 }
 
 function sleepWatch(

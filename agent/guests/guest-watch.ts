@@ -45,7 +45,7 @@ export interface GuestWatchOptions {
   /** The highest run that a disk of the guest records on this host [0]. */
   readonly runOnDisks?: (guest: Guest) => number;
   /** A live migration has set the guest's next run aside, so none is counted here. While it is unsettled, the process here says nothing. */
-  readonly migrations?: () => { has(guest: string): boolean; isUnsettled(guest: string): boolean } | undefined;
+  readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
   /** Why a guest is not killed when it hangs [all of this node are]. */
   readonly whySpared?: (guest: Guest) => string | undefined;
   /** A guest has a fault that it did not have before. */
@@ -65,7 +65,7 @@ const PAUSED: GuestFault = {
 
 /** Watches which guests run on this host. The LRM uses this, and Guest.status shows it. */
 export class GuestWatch {
-  #options: GuestWatchOptions;
+  readonly #options: GuestWatchOptions;
   #states = new Map<string, GuestState>();
   #told = new Map<string, DriverStatus>();
   #pausedAt = new Map<string, number>();
@@ -85,11 +85,6 @@ export class GuestWatch {
 
   constructor(options: GuestWatchOptions) {
     this.#options = options;
-  }
-
-  /** Adds sources that are built after this watch, because they use it. */
-  observe(sources: Pick<GuestWatchOptions, "migrations" | "runOnDisks" | "whySpared">): void {
-    this.#options = { ...this.#options, ...sources };
   }
 
   /** Whether the guest runs here; "unknown" when the host did not answer lately. */
@@ -197,7 +192,7 @@ export class GuestWatch {
 
   #nextRun(guest: Guest): number {
     const { name } = guest.metadata;
-    if (this.#options.migrations?.()?.has(name))
+    if (this.#options.migrations?.has(name))
       throw new QuorateError("Locked", `Guest "${name}" is in a live migration; try again when that has ended`);
     const { run, reservedRun = 0 } = guest.status ?? {};
     return Math.max(run?.number ?? 0, reservedRun, this.#options.runOnDisks?.(guest) ?? 0) + 1;
@@ -207,7 +202,7 @@ export class GuestWatch {
   #run(guest: Guest, running: boolean, startedAt: string | undefined): Pick<GuestStatus, "run"> {
     const { node, runOnDisks } = this.#options;
     const { run, lastNodeName, startTime, state, volumes = [] } = guest.status ?? {};
-    const isCounted = volumes.length > 0 && !this.#options.migrations?.()?.has(guest.metadata.name);
+    const isCounted = volumes.length > 0 && !this.#options.migrations?.has(guest.metadata.name);
     if (!isCounted || (!running && lastNodeName !== node)) return run === undefined ? {} : { run };
     const number = currentRun(guest) ?? 0;
     const hasBegun = state === "Stopped" || (state !== "Running" && startedAt !== startTime);
@@ -280,7 +275,7 @@ export class GuestWatch {
     const { states, overdue } = this.#hangs.observe(told, now, (name) => {
       const guest = own(name);
       const spared = guest === undefined ? "it belongs to another node" : whySpared?.(guest);
-      return { spared, isMigrating: migrations?.()?.has(name) === true };
+      return { spared, isMigrating: migrations?.has(name) === true };
     });
     for (const name of overdue) {
       const guest = own(name);
@@ -316,7 +311,7 @@ export class GuestWatch {
         this.#options.health?.startEnded(guest.metadata.name);
         continue;
       }
-      if (this.#options.migrations?.()?.isUnsettled(guest.metadata.name)) continue;
+      if (this.#options.migrations?.isUnsettled(guest.metadata.name)) continue;
       const seen = this.#states.get(guest.metadata.name);
       const status = await this.#status(guest, seen, rfc3339(clock.wallMs()));
       const text = JSON.stringify(status);

@@ -2,14 +2,13 @@ import type { MoveReport, MoveReports } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
 import type { GuestLocks } from "../runtime/index.ts";
-import { type Mark, type MarkHost, Marks } from "./marks.ts";
+import type { Mark } from "./marks.ts";
 import { isOnRecord, type MoveParts } from "./parts.ts";
 import { requestIn } from "./requests.ts";
 import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
-export interface LiveMovesOptions extends Omit<MoveParts, "marks"> {
-  readonly host: MarkHost;
+export interface LiveMovesOptions extends MoveParts {
   readonly locks: GuestLocks;
 }
 
@@ -27,14 +26,15 @@ export class LiveMoves {
   #signal: AbortSignal | undefined;
   #loaded: Promise<void> | undefined;
 
-  constructor({ host, locks, ...options }: LiveMovesOptions) {
-    const marks = new Marks(host, options.namespace, (mark) => {
+  constructor({ locks, ...options }: LiveMovesOptions) {
+    const { marks } = options;
+    marks.subscribe((mark) => {
       if (mark !== undefined) void this.#tend(mark);
       locks.refresh();
       // The other marks are written while the guest stands still, which nothing may prolong.
       if (mark === undefined || mark.phase === "Sending" || mark.phase === "Incoming") options.onChange();
     });
-    this.#parts = { ...options, marks };
+    this.#parts = options;
     this.#source = new Source(this.#parts);
     this.#target = new Target(this.#parts);
     options.mechanics.serve((from, request) => this.#answer(from, request));
@@ -101,15 +101,12 @@ export class LiveMoves {
     await this.#target.answer(request);
   }
 
-  /** The guest is on its way from or to this node. No run of it begins here meanwhile. */
   has(guest: string): boolean {
-    return this.#parts.marks.get(guest) !== undefined;
+    return this.#parts.marks.has(guest);
   }
 
-  /** Whether the guest must not be taken for running here, whatever its process does. */
   isUnsettled(guest: string): boolean {
-    const mark = this.#parts.marks.get(guest);
-    return mark !== undefined && mark.phase !== "Sending" && !this.#target.isStuck(mark);
+    return this.#parts.marks.isUnsettled(guest);
   }
 
   /** @throws StartRefused while the guest has a mark here; QuorateError WrongData if its storage keeps that from being settled */
@@ -118,7 +115,7 @@ export class LiveMoves {
     const mark = marks.get(guest);
     if (mark === undefined) return;
     const what = `a live migration of Guest "${guest}" is not settled on ${node}`;
-    if (!this.#target.isStuck(mark)) throw new StartRefused("Locked", `${what} yet`);
+    if (!marks.stuck.has(mark)) throw new StartRefused("Locked", `${what} yet`);
     throw new QuorateError("WrongData", `${what}, because its storage fails; see the agent's log`);
   }
 
@@ -129,7 +126,7 @@ export class LiveMoves {
 
   /** @param isGuarded an armed watchdog guards the guest here */
   reports(isGuarded: (guest: string) => boolean): MoveReports {
-    const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#target.isStuck(mark));
+    const told = this.#incoming().filter((mark) => mark.phase === "Resumed" || !this.#parts.marks.stuck.has(mark));
     const here = told.map(({ move: { guest, ...move }, guestUid, phase }) => {
       return [guest, { phase, ...move, guestUid, armed: isGuarded(guest) } as MoveReport] as const;
     });

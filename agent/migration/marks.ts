@@ -38,16 +38,32 @@ export async function namespaceWithMoves(host: MarkHost): Promise<string | undef
 export class Marks {
   readonly #host: MarkHost;
   readonly #namespace: string;
-  readonly #onChange: (mark?: Mark) => void;
+  readonly #listeners: ((mark?: Mark) => void)[] = [];
   readonly #marks = new Map<string, Mark>();
   /** Guests whose last write failed. It may have reached the disk all the same. */
   readonly #doubtful = new Set<string>();
+  /** Their guest has no process here, and only its disks could not be settled. That must not keep it from starting elsewhere. */
+  readonly stuck = new WeakSet<Mark>();
 
-  /** @param onChange gets each new mark */
-  constructor(host: MarkHost, namespace: string, onChange: (mark?: Mark) => void) {
+  constructor(host: MarkHost, namespace: string) {
     this.#host = host;
     this.#namespace = namespace;
-    this.#onChange = onChange;
+  }
+
+  /** @param onChange gets each new mark */
+  subscribe(onChange: (mark?: Mark) => void): void {
+    this.#listeners.push(onChange);
+  }
+
+  /** The guest is on its way from or to this node. No run of it begins here meanwhile. */
+  has(guest: string): boolean {
+    return this.#marks.has(guest);
+  }
+
+  /** Whether the guest must not be taken for running here, whatever its process does. */
+  isUnsettled(guest: string): boolean {
+    const mark = this.#marks.get(guest);
+    return mark !== undefined && mark.phase !== "Sending" && !this.stuck.has(mark);
   }
 
   /** Throws for an unreadable mark: without it, a guest that was handed over could run twice. */
@@ -79,13 +95,13 @@ export class Marks {
   async remove(guest: string): Promise<void> {
     await this.#host.removeFile(this.#file(guest));
     this.#marks.delete(guest);
-    this.#onChange();
+    for (const listener of this.#listeners) listener();
   }
 
   #keep(mark: Mark): void {
     if (this.#marks.get(mark.move.guest) === mark) return;
     this.#marks.set(mark.move.guest, mark);
-    this.#onChange(mark);
+    for (const listener of this.#listeners) listener(mark);
   }
 
   #file(guest: string): string {

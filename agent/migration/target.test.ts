@@ -11,7 +11,7 @@ function prepare(memory, guest) {
   const nothing = async () => {};
   const records = clusterRecords({ guests: new GuestWatch({ memory }), announce: nothing });
   const target = new Target({
-    marks: { get: () => undefined, set: nothing },
+    marks: { get: () => undefined, set: nothing, stuck: new WeakSet() },
     mechanics: { addressesOf: () => [], receive: nothing },
     records: { ...records, admit: async () => guest, refresh: nothing },
   });

@@ -20,15 +20,9 @@ export class Target {
   readonly #taken = new WeakSet<Mark>();
   /** Marks `Incoming` whose turn waits for the mechanics. Removing one interrupts that. */
   readonly #waiting = new WeakSet<Mark>();
-  readonly #stuck = new WeakSet<Mark>();
 
   constructor(parts: MoveParts) {
     this.#parts = parts;
-  }
-
-  /** The guest has no process here, and only its disks could not be settled. A storage that fails must not keep it from starting elsewhere. */
-  isStuck(mark: Mark): boolean {
-    return this.#stuck.has(mark);
   }
 
   /** The last three ask no API server: the guest stands still meanwhile. */
@@ -118,10 +112,10 @@ export class Target {
       else await mechanics.discard(move);
     } catch (error) {
       await records.refresh();
-      if (!records.hasProcess(move.guest)) this.#stuck.add(mark);
+      if (!records.hasProcess(move.guest)) this.#parts.marks.stuck.add(mark);
       throw error;
     }
-    this.#stuck.delete(mark);
+    this.#parts.marks.stuck.delete(mark);
     await records.refresh();
     if (mark.phase === "Resumed") this.#taken.add(mark);
     else await marks.remove(move.guest);
