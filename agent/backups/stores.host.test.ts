@@ -219,6 +219,8 @@ test("an append-only server keeps two weeks of backups, and is pruned as the man
   const commands = /## Append-only stores.*?```shell\n(.*?)```/s.exec(page)[1];
   const settings = `RESTIC_REPOSITORY=${folder} RESTIC_PASSWORD='correct horse' RESTIC_CACHE_DIR=/run/cache`;
   await site.sh(`export ${settings} PATH=${dirname(await resticBinary())}:$PATH; ${commands}`);
+  const exports = await site.sh(`export ${settings}; ${await resticBinary()} snapshots --json --tag quorate-export`);
+  assert.ok(JSON.parse(exports).length >= 7 && JSON.parse(exports).length < 14, "old exports are forgotten");
   await site.at(13, 8);
   const kept = site.backups();
   assert.ok(kept.length >= 7 && kept.length < 14, `${kept.length} are kept`);
