@@ -94,6 +94,7 @@ export async function upload(parts: BackupParts, backup: Backup, signal: AbortSi
     const label = {
       namespace,
       cluster: owner.clusterUid,
+      instance: parts.caches.cluster()?.metadata.uid,
       guest: guest.metadata.name,
       uid: owner.guestUid,
       name: metadata.name,

@@ -14,7 +14,7 @@ import { execute, remove, rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { patchStatus } from "../runtime/index.ts";
 import { isForeign, isInUse, objectsOf } from "./catalog.ts";
-import { expired } from "./expiry.ts";
+import { expirable, expired } from "./expiry.ts";
 import { forgetOldExports } from "./export-work.ts";
 import type { StoredBackup } from "./format.ts";
 import { type BackupParts, setCondition } from "./parts.ts";
@@ -72,8 +72,11 @@ async function unwantedIds(
 ): Promise<string[]> {
   const { client, namespace, caches, clock } = parts;
   const policies = (await client.list(BACKUP_POLICIES, { namespace })).items;
+  const ours = stored.filter((each) => !isForeign(parts, each));
+  const mayExpire = new Set(expirable(ours, caches.cluster()?.metadata));
+  const discarded = new Set(objects.flatMap(({ spec, status }) => (spec.state === "Discarded" ? [status?.id] : [])));
   return expired({
-    stored: stored.filter((each) => !isForeign(parts, each)),
+    stored: ours.filter((each) => mayExpire.has(each) || discarded.has(each.id)),
     objects,
     policies: policies.filter(({ spec }) => spec.storeName === store.metadata.name),
     guests: new Set(caches.guests().map(stableUid)),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expired } from "./expiry.ts";
+import { expirable, expired } from "./expiry.ts";
 
 const DAY_MS = 86_400_000;
 const NOW = 100 * DAY_MS;
@@ -42,4 +42,16 @@ test("what restic has repaired neither counts nor is removed", () => {
     made("tagged", 20, { isRewritten: true, isComplete: false }),
   ];
   assert.deepEqual(removed([...repaired, made("intact", 30), made("killed", 9, { isComplete: false })]), ["killed"]);
+});
+
+test("a cluster inherits the backups of its export, unless the original has made one since", () => {
+  const copy = { uid: "copy", creationTimestamp: new Date(NOW - 5 * DAY_MS).toISOString() };
+  const names = (stored) => expirable(stored, copy).map(({ name }) => name);
+  const stored = [
+    made("untagged", 9),
+    made("inherited", 7, { instance: "first" }),
+    made("own", 3, { instance: "copy" }),
+  ];
+  assert.deepEqual(names(stored), ["untagged", "inherited", "own"]);
+  assert.deepEqual(names([...stored, made("twin's", 2, { instance: "first" })]), ["own"]);
 });

@@ -1,5 +1,6 @@
 /** Which snapshots of a repository are removed. Pure. */
 import { type Backup, type BackupPolicy, hasEnded, retained } from "../../crds/index.ts";
+import type { ObjectMeta } from "../../kube/index.ts";
 import { FILES_FORMAT, FORMAT, type StoredBackup } from "./format.ts";
 
 /** A cluster of an older release with this namespace may be in the middle of a backup. */
@@ -39,4 +40,19 @@ export function expired({ stored, objects, policies, guests, isPaused, wallMs }:
   const unwanted = known.filter(({ id }) => discarded.has(id));
   // The batches of a damaged backup would keep the store damaged after it is discarded.
   return [...old, ...unwanted, ...(isPaused && unwanted.length === 0 ? [] : untouched.filter(isLeftOver))];
+}
+
+/**
+ * Of the snapshots with this cluster's identity, those that it may expire. It inherits what was there before it, unless
+ * another Cluster with that identity has written since. Then each expires only its own.
+ */
+export function expirable<T extends Pick<StoredBackup, "instance" | "timeMs">>(
+  stored: readonly T[],
+  { uid, creationTimestamp = "" }: Pick<ObjectMeta, "uid" | "creationTimestamp"> = {},
+): readonly T[] {
+  const isLater = ({ timeMs }: T) => timeMs > Date.parse(creationTimestamp);
+  const hasTwin = stored.some((each) => isLater(each) && (each.instance ?? uid) !== uid);
+  return hasTwin
+    ? stored.filter((each) => (each.instance === undefined ? isLater(each) : each.instance === uid))
+    : stored;
 }

@@ -2,6 +2,7 @@
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
+  BACKUPS,
   type BackupPolicy,
   type BackupStore,
   exportObjects,
@@ -10,6 +11,7 @@ import {
 import { rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { patchStatus } from "../runtime/index.ts";
+import { expirable } from "./expiry.ts";
 import { expiredExports } from "./exports.ts";
 import { type BackupParts, clusterUidOf, STATE, setCondition } from "./parts.ts";
 import type { Repository } from "./restic-repository.ts";
@@ -25,9 +27,9 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
   if (lastRun === undefined || lastRun === store.status?.exportedScheduleTime) return;
   try {
     const objects = await exportObjects(async (type) => (await client.list(type, { namespace })).items);
-    // The namespace is being deleted, and other objects may be gone already.
-    if (!objects.some(({ kind }) => kind === "Cluster")) return;
-    const label = { namespace, cluster, timeMs: clock.wallMs() };
+    // Asked after the lists: Kubernetes marks a namespace before it deletes anything in it.
+    if (!objects.some(({ kind }) => kind === "Cluster") || (await isTerminating(parts, store))) return;
+    const label = { namespace, cluster, instance: caches.cluster()?.metadata.uid, timeMs: clock.wallMs() };
     const folder = `${STATE}/staging/export.${store.metadata.name}`;
     await repository.saveExport({ ...label, text: exportText(objects), folder });
     await patchStatus(parts, BACKUP_STORES, store, { exportedScheduleTime: lastRun });
@@ -43,9 +45,22 @@ export async function exportIfDue(parts: BackupParts, store: BackupStore, reposi
 /** Call it only where backups may be removed too. */
 export async function forgetOldExports(parts: BackupParts, store: BackupStore, repository: Repository): Promise<void> {
   if (store.status?.exportedScheduleTime === undefined) return;
-  const stored = await repository.exports(parts.namespace);
+  const ours = (await repository.exports(parts.namespace)).filter(({ cluster }) => cluster === clusterUidOf(parts));
+  const stored = expirable(ours, parts.caches.cluster()?.metadata);
   const expired = expiredExports(stored, clusterUidOf(parts), await policiesOf(parts, store), parts.clock.wallMs());
   await repository.forget(expired.map(({ id }) => id));
+}
+
+/** Agents may not read their namespace. One that is being deleted refuses new objects, before any policy is asked. */
+async function isTerminating({ client, namespace }: BackupParts, store: BackupStore): Promise<boolean> {
+  const spec = { guestName: "probe", storeName: store.metadata.name, state: "Kept" as const };
+  try {
+    await client.create(BACKUPS, { metadata: { namespace, name: "probe" }, spec }, { dryRun: true });
+    return false;
+  } catch (error) {
+    if (classify(error).class === "transient") throw error;
+    return classify(error).message.includes("because it is being terminated");
+  }
 }
 
 async function policiesOf({ client, namespace }: BackupParts, store: BackupStore): Promise<BackupPolicy[]> {

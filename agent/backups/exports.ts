@@ -14,6 +14,8 @@ export interface StoredExport {
   readonly timeMs: number;
   /** The `stableUid` of its Cluster. */
   readonly cluster: string;
+  /** See `Label`. */
+  readonly instance?: string | undefined;
 }
 
 export interface ExportOrder extends Omit<StoredExport, "id"> {
@@ -24,10 +26,11 @@ export interface ExportOrder extends Omit<StoredExport, "id"> {
 }
 
 export async function saveExport(restic: Restic, order: ExportOrder): Promise<void> {
-  const { namespace, cluster, timeMs, text, folder } = order;
+  const { namespace, cluster, instance, timeMs, text, folder } = order;
   const { host } = restic;
   const time = new Date(timeMs).toISOString().slice(0, 19).replace("T", " ");
   const label = [`--host=${namespace}`, `--tag=${TAG},${FORMAT},cluster=${cluster}`, `--time=${time}`];
+  if (instance !== undefined) label.push(`--tag=instance=${instance}`);
   try {
     await host.folders.make(folder, 0o700);
     await host.writeFileAtomic(`${folder}/${EXPORT_FILE}`, text, { mode: 0o600, untilReset: true });
@@ -45,6 +48,7 @@ export async function listExports(restic: Restic, namespace: string): Promise<St
       id,
       timeMs: Date.parse(time),
       cluster: tags.find((tag) => tag.startsWith("cluster="))?.slice("cluster=".length) ?? "",
+      instance: tags.find((tag) => tag.startsWith("instance="))?.slice("instance=".length),
     }))
     .sort((a, b) => a.timeMs - b.timeMs);
 }

@@ -49,6 +49,8 @@ export interface Label {
   readonly namespace: string;
   /** The `stableUid` of the Cluster. Older releases did not record it. */
   readonly cluster?: string | undefined;
+  /** The uid of the Cluster object. Clusters that were applied from one export differ only in this. */
+  readonly instance?: string | undefined;
   readonly guest: string;
   /** The `stableUid` of the Guest. A guest that is made again under its name is another one. */
   readonly uid: string;
@@ -165,11 +167,12 @@ export function hostOf({ guest, namespace }: Pick<Label, "guest" | "namespace">)
 }
 
 export function tagsOf(label: Label, counts: Counts | { files: number }, diskBytes: number, isLast: boolean): string[] {
-  const { namespace, cluster, uid, name, policy } = label;
+  const { namespace, cluster, instance, uid, name, policy } = label;
   const values = {
     format: "files" in counts ? FILES_FORMAT : FORMAT,
     namespace,
     ...(cluster === undefined ? {} : { cluster }),
+    ...(instance === undefined ? {} : { instance }),
     uid,
     name,
     ...(policy === undefined ? {} : { policy }),
@@ -202,6 +205,7 @@ export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
   return {
     ...{ id, namespace, name, format, guest: hostname.replace(/\..*/, ""), uid: value("uid") ?? "" },
     cluster: value("cluster"),
+    ...(value("instance") !== undefined && { instance: value("instance") }),
     policy: value("policy"),
     timeMs: Date.parse(time),
     isComplete: tags.includes("complete") && isWhole,
