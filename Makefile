@@ -58,7 +58,11 @@ lint: deps
 format: deps
 	node_modules/.bin/biome check --write .
 
+# package.json has the version; these files repeat it.
+generate: VERSION = $(shell sed -n 's/^  "version": "\(.*\)",/\1/p' package.json)
 generate: deps
+	sed -i -E 's/^(version: |appVersion: |.*image\.version=")[^"]+/\1$(VERSION)/; s|(quorate/quorate:)[^ ]+|\1$(VERSION)|' \
+		charts/quorate/Chart.yaml Containerfile
 	$(NODE) crds/codegen/generate.ts
 	$(NODE) charts/quorate/generate.ts
 	$(NODE) e2e/compatibility/surface.ts

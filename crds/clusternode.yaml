@@ -970,7 +970,7 @@ spec:
                     summary:
                       type: string
                       maxLength: 63
-                      description: Time-out and state in one word, for example 10s armed.
+                      description: Time-out and state as one string, for example 10s armed.
                     message:
                       type: string
                       maxLength: 1024
@@ -1084,7 +1084,7 @@ spec:
                               type: string
                               enum: [Silence, Membership]
                               description: >-
-                                Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents had
+                                Silence: hosts with a majority of the votes had received nothing from the node for long enough. Membership: their agents had
                                 reported memberships without it for long enough. Absent: it was proven without time, see `by`.
                             lease:
                               title: ProofLease
@@ -1111,8 +1111,8 @@ spec:
                                   type: integer
                                   format: int64
                                   description: >-
-                                    The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted by
-                                    corosync's word alone.
+                                    The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted only
+                                    on corosync's quorum.
                             timings:
                               title: ProofTimings
                               type: object
@@ -1155,7 +1155,7 @@ spec:
                                 silenceDelayMilliseconds:
                                   type: integer
                                   format: int64
-                                  description: How long a majority must have heard nothing of the node (S).
+                                  description: How long a majority must have received nothing from the node (S).
                                 leaseDurationMilliseconds:
                                   type: integer
                                   format: int64
@@ -1284,7 +1284,7 @@ spec:
                         type: string
                         enum: ["Off", Failed]
                         description: >-
-                          Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a device did not
+                          Off: after the order, every device of the level reported that the host has no power. Failed: anything else, also when a device did not
                           answer.
                       message:
                         type: string
@@ -1296,7 +1296,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [nodeName, deviceName]
                   description: >-
-                    What the fence devices of another node said when this node's agent asked them last. Each node is looked after by one agent, which asks
+                    What the fence devices of another node reported when this node's agent asked them last. Each node is monitored by one agent, which asks
                     its devices for their status every five minutes.
                   items:
                     title: FenceDeviceCheck
@@ -1317,7 +1317,7 @@ spec:
                         type: string
                         enum: [Works, Failed, Mistaken]
                         description: >-
-                          Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work, so it belongs
+                          Works: it answers. Failed: it does not. Mistaken: it reported the host off while the host's agent was running, so it belongs
                           to something else. HA does not use such a device.
                       message:
                         type: string
@@ -1329,7 +1329,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), Member (in the quorate membership), AgentReady,
+                    Current conditions: Ready (the summary), Member (in the quorate membership), AgentReady,
                     HostAssigned (False: the host is not assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a ClusterNode for it,
                     too), LinksHealthy, WatchdogArmed, SignInLasts (False when the client
                     certificate of an agent outside of Kubernetes ends soon), GuestsConfined (machines run as their own users and see only their own
@@ -1363,7 +1363,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -158,7 +158,7 @@ spec:
                       snapshotName:
                         type: string
                         maxLength: 255
-                        description: The snapshot from which the guest would go on with a copy.
+                        description: The snapshot from which the guest would continue with a copy.
                       dataTime:
                         type: string
                         format: date-time
@@ -197,7 +197,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

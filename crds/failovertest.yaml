@@ -47,7 +47,7 @@ spec:
           title: FailoverTest
           type: object
           description: >-
-            A drill. It starts a clone of a machine's newest copy or backup, waits until that is ready, records the result, and removes the
+            A drill that starts a clone from a guest's copy or backup. It starts a clone of a machine's newest copy or backup, waits until that is ready, records the result, and removes the
             clone. The real guest is not touched.
           required: [spec]
           x-kubernetes-validations:
@@ -235,7 +235,7 @@ spec:
                     reason:
                       type: string
                       maxLength: 63
-                      description: Why, one CamelCase word.
+                      description: Machine-readable reason, in CamelCase.
                     message:
                       type: string
                       maxLength: 1024
@@ -258,7 +258,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the last drill passed), Fresh (one has passed within
+                    Current conditions: Ready (the last drill passed), Fresh (one has passed within
                     maxAgeDays).
                   items:
                     title: Condition
@@ -288,7 +288,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

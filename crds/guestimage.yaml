@@ -164,7 +164,7 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: "What is true at the moment, each with a reason and a message: Ready (each node that needs the image has it)."
+                  description: "Current conditions: Ready (each node that needs the image has it)."
                   items:
                     title: Condition
                     type: object
@@ -193,7 +193,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -196,7 +196,7 @@ spec:
                 contactRequest:
                   type: string
                   maxLength: 64
-                  description: Changes whenever what the peer said may be outdated. peer.answers echoes it.
+                  description: Changes whenever what the peer reported may be outdated. peer.answers echoes it.
                 clearance:
                   title: MirrorClearance
                   type: object
@@ -311,7 +311,7 @@ spec:
                     setAside:
                       type: boolean
                       default: false
-                      description: Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default false.
+                      description: Consent to start over. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default false.
                     afterRestart:
                       title: AfterSiteRestart
                       type: string
@@ -348,7 +348,7 @@ spec:
                   type: object
                   required: [epoch]
                   x-kubernetes-map-type: atomic
-                  description: What the peer last said of this guest.
+                  description: What the peer last reported about this guest.
                   properties:
                     role:
                       title: MirrorRole
@@ -503,7 +503,7 @@ spec:
                           type: boolean
                           default: false
                           description: >-
-                            Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default
+                            Consent to start over. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default
                             false.
                         afterRestart:
                           title: AfterSiteRestart
@@ -520,11 +520,11 @@ spec:
                     answers:
                       type: string
                       maxLength: 64
-                      description: The contactRequest that the agent had read before it heard this.
+                      description: The contactRequest that the agent had read before it received this.
                     heardTime:
                       type: string
                       format: date-time
-                      description: When an agent first heard this.
+                      description: When an agent first received this.
                 peerAlive:
                   type: string
                   maxLength: 64
@@ -668,7 +668,7 @@ spec:
                   x-kubernetes-list-map-keys: [type]
                   description: >-
                     Ready: the summary. Fresh: the copy is no older than the schedule allows. Diverged: the peer was promoted while this site was the primary,
-                    and the mirror has not gone on yet.
+                    and the mirror has not resumed yet.
                   items:
                     title: Condition
                     type: object
@@ -697,7 +697,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

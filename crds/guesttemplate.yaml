@@ -733,7 +733,7 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: "What is true at the moment, each with a reason and a message: Ready (the Cluster has its storages)."
+                  description: "Current conditions: Ready (the Cluster has its storages)."
                   items:
                     title: Condition
                     type: object
@@ -762,7 +762,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -22,7 +22,7 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
-          description: Whether every guest is as asked for.
+          description: Whether every guest is in the requested state.
         - name: Guests
           type: integer
           jsonPath: .status.guests
@@ -30,11 +30,11 @@ spec:
         - name: Guests-Ready
           type: integer
           jsonPath: .status.ready
-          description: How many of them are as asked for.
+          description: How many of them are in the requested state.
         - name: State
           type: string
           jsonPath: .spec.state
-          description: The state asked for.
+          description: The requested state.
         - name: Overlapping
           type: integer
           jsonPath: .status.overlapping
@@ -130,7 +130,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                             description: >-
                               In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                              its value. DoesNotExist: there is none.
+                              its value. DoesNotExist: the label is absent.
                           values:
                             type: array
                             maxItems: 64
@@ -173,8 +173,8 @@ spec:
                   maximum: 100
                   default: 1
                   description: >-
-                    To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are not tried again; the count begins
-                    anew after a successful start, or after crashes, when it has run for five minutes.
+                    To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are not tried again; the count
+                    is reset after a successful start, or after crashes, when it has run for five minutes.
                 recoveryPriority:
                   type: integer
                   format: int32
@@ -192,7 +192,7 @@ spec:
                   description: >-
                     For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all copies are older, it
                     waits for its node, or for your consent (kubectl quorate consent). Choose more than the time between two runs of its ReplicationJob.
-                    Default: none, it goes on from the newest copy, whatever its age.
+                    Default: none, it continues from the newest copy, whatever its age.
                 failback:
                   title: Failback
                   type: string
@@ -233,7 +233,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the HAResource of every guest is Ready).
+                    Current conditions: Ready (the HAResource of every guest is Ready).
                   items:
                     title: Condition
                     type: object
@@ -262,7 +262,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -22,7 +22,7 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
-          description: Whether it is as asked for.
+          description: Whether it is in the requested state.
         - name: State
           type: string
           jsonPath: .status.state
@@ -39,7 +39,7 @@ spec:
           type: string
           jsonPath: .spec.state
           priority: 1
-          description: The state asked for.
+          description: The requested state.
         - name: Target
           type: string
           jsonPath: .status.targetNodeName
@@ -63,7 +63,7 @@ spec:
           title: HAResource
           type: object
           description: >-
-            Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node dies. Deleting it
+            Puts the guest of the same name under HA: it is kept in the requested state, and started elsewhere when its node dies. Deleting it
             takes the guest out of HA and does not touch it. For many guests, use an HAPolicy.
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$') && self.metadata.name.size() <= 40
@@ -118,7 +118,7 @@ spec:
                   default: 1
                   description: >-
                     To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are not tried again;
-                    the count begins anew after a successful start, or after crashes, when it has run for five minutes.
+                    the count is reset after a successful start, or after crashes, when it has run for five minutes.
                 recoveryPriority:
                   type: integer
                   format: int32
@@ -136,7 +136,7 @@ spec:
                   description: >-
                     For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all copies are older, it
                     waits for its node, or for your consent (kubectl quorate consent). Choose more than the time between two runs of its ReplicationJob.
-                    Default: none, it goes on from the newest copy, whatever its age.
+                    Default: none, it continues from the newest copy, whatever its age.
                 failback:
                   title: Failback
                   type: string
@@ -182,10 +182,10 @@ spec:
                       Disabled,
                     ]
                   description: >-
-                    Queued: not looked at yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being chosen. Starting,
+                    Queued: not processed yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being chosen. Starting,
                     Stopping: under way. Started, Stopped: done and kept so. RequestStop: to be stopped. Fence: its node is lost, and HA waits for the
                     proof that it is off. Recovery: a new node is being chosen. Freeze: left as it is. Migrate: moving while it runs. Relocate:
-                    stopped, moved, started. Error: given up; see message. Ignored: not under HA. Disabled: stopped and left.
+                    stopped, moved, started. Error: retries exhausted; see message. Ignored: not under HA. Disabled: stopped and left.
                 nodeName:
                   type: string
                   maxLength: 63
@@ -229,7 +229,7 @@ spec:
                       title: HAAction
                       type: string
                       enum: [None, Start, Stop, Migrate, Relocate, Freeze, Error]
-                      description: "What to do. None and Freeze: leave it. Error: leave it, it was given up."
+                      description: "What to do. None and Freeze: leave it. Error: leave it; retries are exhausted."
                     targetNodeName:
                       type: string
                       maxLength: 63
@@ -372,7 +372,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (it is as asked for), Error (it was given up; the message says the way out), Fresh (if its node is lost, another one can go on with it, from data that is new enough; absent for a guest without local disks).
+                    Current conditions: Ready (it is in the requested state), Error (retries are exhausted; the message says the way out), Fresh (if its node is lost, another one can take it over, from data that is new enough; absent for a guest without local disks).
                   items:
                     title: Condition
                     type: object
@@ -401,7 +401,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

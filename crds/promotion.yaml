@@ -96,7 +96,7 @@ spec:
                   enum: [Planned, Unplanned]
                   default: Planned
                   description: >-
-                    Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it wrote since its last run
+                    Planned: the peer stops the guests, sends the rest and hands them over. Unplanned: the peer is not asked, and what it wrote since its last run
                     is missing. Default Planned.
                 confirmPeerIsOff:
                   type: string
@@ -166,7 +166,7 @@ spec:
                       dataTime:
                         type: string
                         format: date-time
-                        description: It goes on with all that it wrote until then.
+                        description: It continues with all that it wrote until then.
                       startTime:
                         type: string
                         format: date-time
@@ -213,7 +213,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -34,11 +34,11 @@ spec:
         - name: Synced
           type: date
           jsonPath: .status.lastSyncTime
-          description: How old the replica is.
+          description: Age of the copy.
         - name: State
           type: string
           jsonPath: .status.state
-          description: What it does.
+          description: Current state.
         - name: Job
           type: string
           jsonPath: .status.jobId
@@ -314,7 +314,7 @@ spec:
                   minLength: 1
                   maxLength: 63
                   description: >-
-                    Consent to begin anew on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like) becomes a
+                    Consent to start over on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like) becomes a
                     RecoveryPoint, and all is sent again. Default: none; then such runs are refused.
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
@@ -350,7 +350,7 @@ spec:
                   title: ReplicationState
                   type: string
                   enum: [Idle, Running, Failed, Suspended]
-                  description: "Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or was asked for. Failed: the last run failed, it is tried again. Suspended: does not run by schedule."
+                  description: "Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or was requested. Failed: the last run failed, it is tried again. Suspended: does not run by schedule."
                 observedRunNow:
                   type: string
                   maxLength: 64
@@ -396,7 +396,7 @@ spec:
                     outcome:
                       type: string
                       enum: [Succeeded, Failed, Interrupted]
-                      description: "What came of it. Interrupted: the agent or host went away; it goes on where it can."
+                      description: "What came of it. Interrupted: the agent or host went away; it resumes where it can."
                     reason:
                       type: string
                       maxLength: 63
@@ -539,7 +539,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run failed; the reason says why), CopiesRemoved (of a job that is being deleted: its copies are gone).
+                    Current conditions: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run failed; the reason says why), CopiesRemoved (of a job that is being deleted: its copies are gone).
                   items:
                     title: Condition
                     type: object
@@ -568,7 +568,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -57,8 +57,8 @@ export interface ClusterSpec {
    */
   tokenCoefficientMilliseconds?: number;
   /**
-   * An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left goes on. Default: none.
-   * It comes from a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
+   * An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left continues. Default:
+   * none. It comes from a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
    */
   qdevice?: ClusterQDevice;
   /**
@@ -150,8 +150,8 @@ export interface ClusterCrypto {
 }
 
 /**
- * An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left goes on. Default: none.
- * It comes from a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
+ * An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left continues. Default:
+ * none. It comes from a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
  */
 export interface ClusterQDevice {
   /**
@@ -201,7 +201,7 @@ export interface QuorumOverride {
    */
   expectedVotes: number;
   /**
-   * Why, for the event and for those who look later.
+   * Why, for the event and for later readers.
    */
   reason: string;
   /**
@@ -245,7 +245,7 @@ export interface ClusterStorage {
   keyFile?: string;
   /**
    * Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type
-   * Directory only. It is taken at your word: a path that is not really shared loses data on failover.
+   * Directory only. It is not verified: a path that is not really shared loses data on failover.
    */
   shared: boolean;
   /**
@@ -540,14 +540,14 @@ export interface ClusterStatus {
    */
   requiredPorts?: RequiredPort[];
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the summary), Quorate, ConfigInSync (every
-   * member runs config.version), Armed (guests are guarded; reason Armed, Idle, Disarming or Disarmed),
-   * QDeviceConnected, QuorumOverridden, TopologySound, TimingsSafe, Adopted (the hosts follow this object; False: it can
-   * take them over with your consent, or a problem prevents that), StoreWentBack (bad when True; absent while it never
-   * was so: the API server's store was put back to an earlier state, and nothing is started, moved or recovered until
-   * all nodes have said what runs on them; reasons Comparing, Settled), ToleratesHostLoss (the guests under HA would all
-   * go on after the loss of any one host, with enough memory), StorageInUse (bad when True, else absent: the spec has a
-   * storage no longer, or in another place, and guests have volumes there).
+   * Current conditions: Ready (the summary), Quorate, ConfigInSync (every member runs config.version), Armed (guests are
+   * guarded; reason Armed, Idle, Disarming or Disarmed), QDeviceConnected, QuorumOverridden, TopologySound, TimingsSafe,
+   * Adopted (the hosts follow this object; False: it can take them over with your consent, or a problem prevents that),
+   * StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier state,
+   * and nothing is started, moved or recovered until all nodes have said what runs on them; reasons Comparing, Settled),
+   * ToleratesHostLoss (the guests under HA would all continue after the loss of any one host, with enough memory),
+   * StorageInUse (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have
+   * volumes there).
    */
   conditions?: Condition[];
 }
@@ -581,7 +581,7 @@ export interface QuorumStatus {
    */
   flags?: string[];
   /**
-   * Present, expected and needed votes in one word, for example 3/3 (2).
+   * Present, expected and needed votes as one string, for example 3/3 (2).
    */
   summary?: string;
 }
@@ -694,7 +694,7 @@ export interface NodeCounts {
    */
   online?: number;
   /**
-   * Online and total in one word, for example 3/3.
+   * Online and total as one string, for example 3/3.
    */
   summary?: string;
 }
@@ -792,11 +792,11 @@ export interface ClusterTimings {
    */
   fenceDelay?: Timing;
   /**
-   * Greatest age of a ping to the other members whose answer still shows that they hear the host.
+   * Greatest age of a ping to the other members whose answer still shows that they reach the host.
    */
   contactAge?: Timing;
   /**
-   * How long a majority must have heard nothing of a node before its guests are recovered. The shorter of this and
+   * How long a majority must have received nothing from a node before its guests are recovered. The shorter of this and
    * `fenceDelay` decides.
    */
   silenceDelay?: Timing;
@@ -901,7 +901,7 @@ export interface Condition {
    */
   lastTransitionTime: string;
   /**
-   * Why, one CamelCase word for machines.
+   * Machine-readable reason, in CamelCase.
    */
   reason: string;
   /**
@@ -1188,19 +1188,19 @@ export interface ClusterNodeStatus {
    */
   fenceAnswers?: FenceAnswer[];
   /**
-   * What the fence devices of another node said when this node's agent asked them last. Each node is looked after by one
-   * agent, which asks its devices for their status every five minutes.
+   * What the fence devices of another node reported when this node's agent asked them last. Each node is monitored by
+   * one agent, which asks its devices for their status every five minutes.
    */
   fenceDeviceChecks?: FenceDeviceCheck[];
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the summary), Member (in the quorate
-   * membership), AgentReady, HostAssigned (False: the host is not assigned to this cluster; reason HostClaimedElsewhere,
-   * True or False: another namespace has a ClusterNode for it, too), LinksHealthy, WatchdogArmed, SignInLasts (False
-   * when the client certificate of an agent outside of Kubernetes ends soon), GuestsConfined (machines run as their own
-   * users and see only their own files of the host), Accelerated (False: machines are emulated, or the host has no
-   * QEMU), FencingWorks (its fence devices answer; absent without devices), Removable (why it can or cannot be removed),
-   * AddressDrift (a host name resolves to another address now), Cordoned (only while the Kubernetes Node is), Drained
-   * (only from kubectl drain until uncordon, which is maintenance; False: why the drain waits).
+   * Current conditions: Ready (the summary), Member (in the quorate membership), AgentReady, HostAssigned (False: the
+   * host is not assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a
+   * ClusterNode for it, too), LinksHealthy, WatchdogArmed, SignInLasts (False when the client certificate of an agent
+   * outside of Kubernetes ends soon), GuestsConfined (machines run as their own users and see only their own files of
+   * the host), Accelerated (False: machines are emulated, or the host has no QEMU), FencingWorks (its fence devices
+   * answer; absent without devices), Removable (why it can or cannot be removed), AddressDrift (a host name resolves to
+   * another address now), Cordoned (only while the Kubernetes Node is), Drained (only from kubectl drain until uncordon,
+   * which is maintenance; False: why the drain waits).
    */
   conditions?: Condition[];
 }
@@ -1736,7 +1736,7 @@ export interface WatchdogStatus {
    */
   armed?: boolean;
   /**
-   * Time-out and state in one word, for example 10s armed.
+   * Time-out and state as one string, for example 10s armed.
    */
   summary?: string;
   /**
@@ -1850,8 +1850,8 @@ export interface FenceProof {
    */
   decisionTime: string;
   /**
-   * Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents
-   * had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
+   * Silence: hosts with a majority of the votes had received nothing from the node for long enough. Membership: their
+   * agents had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
    */
   evidence?: FenceEvidence;
   /**
@@ -1877,8 +1877,8 @@ export interface FenceProof {
 }
 
 /**
- * Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents
- * had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
+ * Silence: hosts with a majority of the votes had received nothing from the node for long enough. Membership: their
+ * agents had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
  */
 export type FenceEvidence = "Silence" | "Membership";
 export const FenceEvidence = ["Silence", "Membership"] as const;
@@ -1904,8 +1904,8 @@ export interface ProofLease {
    */
   unchangedMilliseconds?: number;
   /**
-   * The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted by
-   * corosync's word alone.
+   * The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted only
+   * on corosync's quorum.
    */
   contactMilliseconds?: number;
 }
@@ -1939,7 +1939,7 @@ export interface ProofTimings {
    */
   fenceDelayMilliseconds: number;
   /**
-   * How long a majority must have heard nothing of the node (S).
+   * How long a majority must have received nothing from the node (S).
    */
   silenceDelayMilliseconds: number;
   /**
@@ -2033,8 +2033,8 @@ export interface FenceAnswer {
    */
   nodeName: string;
   /**
-   * Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a
-   * device did not answer.
+   * Off: after the order, every device of the level reported that the host has no power. Failed: anything else, also
+   * when a device did not answer.
    */
   outcome: FenceOutcome;
   /**
@@ -2044,8 +2044,8 @@ export interface FenceAnswer {
 }
 
 /**
- * Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a
- * device did not answer.
+ * Off: after the order, every device of the level reported that the host has no power. Failed: anything else, also
+ * when a device did not answer.
  */
 export type FenceOutcome = "Off" | "Failed";
 export const FenceOutcome = ["Off", "Failed"] as const;
@@ -2063,8 +2063,8 @@ export interface FenceDeviceCheck {
    */
   deviceName: string;
   /**
-   * Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work,
-   * so it belongs to something else. HA does not use such a device.
+   * Works: it answers. Failed: it does not. Mistaken: it reported the host off while the host's agent was running, so it
+   * belongs to something else. HA does not use such a device.
    */
   outcome: FenceDeviceOutcome;
   /**
@@ -2074,8 +2074,8 @@ export interface FenceDeviceCheck {
 }
 
 /**
- * Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work,
- * so it belongs to something else. HA does not use such a device.
+ * Works: it answers. Failed: it does not. Mistaken: it reported the host off while the host's agent was running, so it
+ * belongs to something else. HA does not use such a device.
  */
 export type FenceDeviceOutcome = "Works" | "Failed" | "Mistaken";
 export const FenceDeviceOutcome = ["Works", "Failed", "Mistaken"] as const;
@@ -3295,7 +3295,7 @@ export interface GuestStatus {
    */
   kind?: "Machine" | "Container" | "Service";
   /**
-   * What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and
+   * Current state. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and
    * since when nobody has confirmed it. Failed: it ended by itself or could not start.
    */
   state?: GuestState;
@@ -3360,9 +3360,8 @@ export interface GuestStatus {
    */
   hardware?: GuestHardware;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are
-   * there), RestartRequired (a change waits for the next start), VmidUnique (False while another Guest has its vmid too;
-   * of those only the oldest is started).
+   * Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change waits for
+   * the next start), VmidUnique (False while another Guest has its vmid too; of those only the oldest is started).
    */
   conditions?: Condition[];
 }
@@ -3454,7 +3453,7 @@ export interface HACommand {
    */
   uid: string;
   /**
-   * What to do. None and Freeze: leave it. Error: leave it, it was given up.
+   * What to do. None and Freeze: leave it. Error: leave it; retries are exhausted.
    */
   action: HAAction;
   /**
@@ -3476,7 +3475,7 @@ export interface HACommand {
 }
 
 /**
- * What to do. None and Freeze: leave it. Error: leave it, it was given up.
+ * What to do. None and Freeze: leave it. Error: leave it; retries are exhausted.
  */
 export type HAAction = "None" | "Start" | "Stop" | "Migrate" | "Relocate" | "Freeze" | "Error";
 export const HAAction = ["None", "Start", "Stop", "Migrate", "Relocate", "Freeze", "Error"] as const;
@@ -3556,7 +3555,7 @@ export type HAOutcome = "Ok" | "Failed" | "WrongNode" | "TryAgain" | "Locked" | 
 export const HAOutcome = ["Ok", "Failed", "WrongNode", "TryAgain", "Locked", "AlreadyRunning", "WrongData"] as const;
 
 /**
- * What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and
+ * Current state. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and
  * since when nobody has confirmed it. Failed: it ended by itself or could not start.
  */
 export type GuestState = "Running" | "Stopped" | "Starting" | "Stopping" | "Unknown" | "Failed";
@@ -3687,7 +3686,7 @@ export interface GuestDevice {
    */
   name: string;
   /**
-   * The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+   * The bus that it is on. PCIBridge takes the devices that the root bus has no slot for.
    */
   bus: GuestDeviceBus;
   /**
@@ -3697,7 +3696,7 @@ export interface GuestDevice {
 }
 
 /**
- * The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+ * The bus that it is on. PCIBridge takes the devices that the root bus has no slot for.
  */
 export type GuestDeviceBus = "PCI" | "PCIBridge" | "SCSI" | "SATA" | "CD";
 export const GuestDeviceBus = ["PCI", "PCIBridge", "SCSI", "SATA", "CD"] as const;
@@ -3763,7 +3762,7 @@ export interface GuestImageStatus {
    */
   nodes?: GuestImageNode[];
   /**
-   * What is true at the moment, each with a reason and a message: Ready (each node that needs the image has it).
+   * Current conditions: Ready (each node that needs the image has it).
    */
   conditions?: Condition[];
 }
@@ -4309,13 +4308,13 @@ export interface GuestTemplateStatus {
    */
   guests?: number;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the Cluster has its storages).
+   * Current conditions: Ready (the Cluster has its storages).
    */
   conditions?: Condition[];
 }
 
 /**
- * Puts the guest of the same name under HA: it is kept in the state asked for, and started elsewhere when its node
+ * Puts the guest of the same name under HA: it is kept in the requested state, and started elsewhere when its node
  * dies. Deleting it takes the guest out of HA and does not touch it. For many guests, use an HAPolicy.
  */
 export interface HAResource {
@@ -4351,7 +4350,7 @@ export interface HAResourceSpec {
   maxRestarts: number;
   /**
    * To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are
-   * not tried again; the count begins anew after a successful start, or after crashes, when it has run for five minutes.
+   * not tried again; the count is reset after a successful start, or after crashes, when it has run for five minutes.
    */
   maxRelocations: number;
   /**
@@ -4363,7 +4362,7 @@ export interface HAResourceSpec {
   /**
    * For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all
    * copies are older, it waits for its node, or for your consent (kubectl quorate consent). Choose more than the time
-   * between two runs of its ReplicationJob. Default: none, it goes on from the newest copy, whatever its age.
+   * between two runs of its ReplicationJob. Default: none, it continues from the newest copy, whatever its age.
    */
   maxDataAgeSeconds?: number;
   /**
@@ -4399,11 +4398,11 @@ export interface HAResourceStatus {
    */
   observedGeneration?: number;
   /**
-   * Queued: not looked at yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being
+   * Queued: not processed yet. RequestStart: to be started. RequestStartBalance: to be started, its node is being
    * chosen. Starting, Stopping: under way. Started, Stopped: done and kept so. RequestStop: to be stopped. Fence: its
    * node is lost, and HA waits for the proof that it is off. Recovery: a new node is being chosen. Freeze: left as it
-   * is. Migrate: moving while it runs. Relocate: stopped, moved, started. Error: given up; see message. Ignored: not
-   * under HA. Disabled: stopped and left.
+   * is. Migrate: moving while it runs. Relocate: stopped, moved, started. Error: retries exhausted; see message.
+   * Ignored: not under HA. Disabled: stopped and left.
    */
   state?: HAState;
   /**
@@ -4452,9 +4451,9 @@ export interface HAResourceStatus {
    */
   lastFailover?: Failover;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (it is as asked for), Error (it was given up;
-   * the message says the way out), Fresh (if its node is lost, another one can go on with it, from data that is new
-   * enough; absent for a guest without local disks).
+   * Current conditions: Ready (it is in the requested state), Error (retries are exhausted; the message says the way
+   * out), Fresh (if its node is lost, another one can take it over, from data that is new enough; absent for a guest
+   * without local disks).
    */
   conditions?: Condition[];
 }
@@ -4600,7 +4599,7 @@ export interface LabelRequirement {
   key: string;
   /**
    * In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-   * label, whatever its value. DoesNotExist: there is none.
+   * label, whatever its value. DoesNotExist: the label is absent.
    */
   operator: LabelOperator;
   /**
@@ -4611,7 +4610,7 @@ export interface LabelRequirement {
 
 /**
  * In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
- * label, whatever its value. DoesNotExist: there is none.
+ * label, whatever its value. DoesNotExist: the label is absent.
  */
 export type LabelOperator = "In" | "NotIn" | "Exists" | "DoesNotExist";
 export const LabelOperator = ["In", "NotIn", "Exists", "DoesNotExist"] as const;
@@ -4636,7 +4635,7 @@ export interface HAGroupStatus {
    */
   guests?: number;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (all of its nodes exist).
+   * Current conditions: Ready (all of its nodes exist).
    */
   conditions?: Condition[];
 }
@@ -4778,7 +4777,7 @@ export interface HARuleStatus {
    */
   observedGeneration?: number;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (in force, or why not).
+   * Current conditions: Ready (in force, or why not).
    */
   conditions?: Condition[];
 }
@@ -4863,7 +4862,7 @@ export interface ReplicationJobSpec {
    */
   emptySnapshotsOfOthers?: "Keep" | "Remove";
   /**
-   * Consent to begin anew on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like)
+   * Consent to start over on this target. A volume there that no difference fits (NoCommonBase, Diverged and the like)
    * becomes a RecoveryPoint, and all is sent again. Default: none; then such runs are refused.
    */
   setAsideOnNodeName?: string;
@@ -4945,7 +4944,7 @@ export interface ReplicationJobStatus {
   targetNodeName?: string;
   /**
    * Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or
-   * was asked for. Failed: the last run failed, it is tried again. Suspended: does not run by schedule.
+   * was requested. Failed: the last run failed, it is tried again. Suspended: does not run by schedule.
    */
   state?: ReplicationState;
   /**
@@ -5007,16 +5006,15 @@ export interface ReplicationJobStatus {
    */
   log?: string[];
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the summary), Fresh (the copy is not older than
-   * two intervals), Failed (the last run failed; the reason says why), CopiesRemoved (of a job that is being deleted:
-   * its copies are gone).
+   * Current conditions: Ready (the summary), Fresh (the copy is not older than two intervals), Failed (the last run
+   * failed; the reason says why), CopiesRemoved (of a job that is being deleted: its copies are gone).
    */
   conditions?: Condition[];
 }
 
 /**
  * Idle: waits for its time. Running: sends; only shown of a run that takes longer than 10 seconds, is the first, or
- * was asked for. Failed: the last run failed, it is tried again. Suspended: does not run by schedule.
+ * was requested. Failed: the last run failed, it is tried again. Suspended: does not run by schedule.
  */
 export type ReplicationState = "Idle" | "Running" | "Failed" | "Suspended";
 export const ReplicationState = ["Idle", "Running", "Failed", "Suspended"] as const;
@@ -5034,7 +5032,7 @@ export interface ReplicationRun {
    */
   completionTime?: string;
   /**
-   * What came of it. Interrupted: the agent or host went away; it goes on where it can.
+   * What came of it. Interrupted: the agent or host went away; it resumes where it can.
    */
   outcome?: "Succeeded" | "Failed" | "Interrupted";
   /**
@@ -5267,7 +5265,7 @@ export interface ReplicationPolicyStatus {
    */
   guests?: number;
   /**
-   * Those that have complete copies on as many nodes as asked for.
+   * Those that have complete copies on as many nodes as requested.
    */
   covered?: number;
   /**
@@ -5279,17 +5277,16 @@ export interface ReplicationPolicyStatus {
    */
   overlapping?: number;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (every guest has its copies), Fresh (no copy is
-   * older than spec.maxDataAgeSeconds), RemovalPending (jobs of guests that no policy selects any more will be deleted;
-   * the message says when).
+   * Current conditions: Ready (every guest has its copies), Fresh (no copy is older than spec.maxDataAgeSeconds),
+   * RemovalPending (jobs of guests that no policy selects any more will be deleted; the message says when).
    */
   conditions?: Condition[];
 }
 
 /**
- * Data of one volume that its guest did not go on with, such as what it wrote last on a node that was lost. The agent
- * of that node makes the object, and makes it again if it is deleted. Only spec.state Discarded and the limits of
- * Cluster.spec.recoveryPoints destroy data.
+ * Data of one volume that its guest did not continue with, such as what it wrote last on a node that was lost. The
+ * agent of that node makes the object, and makes it again if it is deleted. Only spec.state Discarded and the limits
+ * of Cluster.spec.recoveryPoints destroy data.
  */
 export interface RecoveryPoint {
   apiVersion: "quorate.dev/v1alpha1";
@@ -5369,8 +5366,8 @@ export interface RecoveryPointStatus {
   volumeName?: string;
   /**
    * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
-   * the one from which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
-   * way. Inspected: a person asked to look at the copy. Replaced: it was the disk of the guest until another
+   * the one from which the guest continued. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
+   * way. Inspected: a person asked to inspect the copy. Replaced: it was the disk of the guest until another
    * RecoveryPoint was promoted.
    */
   cause?: RecoveryPointCause;
@@ -5399,16 +5396,15 @@ export interface RecoveryPointStatus {
    */
   difference?: DiskDifference;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (it is as spec.state asks), Expiring (it is
-   * discarded within a day).
+   * Current conditions: Ready (it is as spec.state asks), Expiring (it is discarded within a day).
    */
   conditions?: Condition[];
 }
 
 /**
  * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
- * the one from which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
- * way. Inspected: a person asked to look at the copy. Replaced: it was the disk of the guest until another
+ * the one from which the guest continued. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
+ * way. Inspected: a person asked to inspect the copy. Replaced: it was the disk of the guest until another
  * RecoveryPoint was promoted.
  */
 export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "CopyChanged" | "Replaced" | "Inspected";
@@ -5576,7 +5572,7 @@ export interface DiskReport {
    */
   mirrorEpoch?: number;
   /**
-   * The snapshot from which the guest would go on with a copy.
+   * The snapshot from which the guest would continue with a copy.
    */
   snapshotName?: string;
   /**
@@ -5672,8 +5668,8 @@ export interface GuestSnapshotStatus {
    */
   restore?: SnapshotRestore;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (it can be restored), Replicated (the targets of
-   * all ReplicationJobs have it), DataUnwanted (the controllers allow agents to destroy it), DataRemoved.
+   * Current conditions: Ready (it can be restored), Replicated (the targets of all ReplicationJobs have it),
+   * DataUnwanted (the controllers allow agents to destroy it), DataRemoved.
    */
   conditions?: Condition[];
 }
@@ -5718,7 +5714,7 @@ export const SnapshotRestoreState = ["Running", "Succeeded", "Failed"] as const;
 
 /**
  * Takes GuestSnapshots of all guests with certain labels by a schedule, and deletes the old ones. Its snapshots have
- * the label quorate.dev/policy; remove that to keep one for good. They stay when the policy is deleted.
+ * the label quorate.dev/policy; remove that to keep one permanently. They stay when the policy is deleted.
  */
 export interface SnapshotPolicy {
   apiVersion: "quorate.dev/v1alpha1";
@@ -5803,7 +5799,7 @@ export interface SnapshotPolicyStatus {
    */
   guests?: number;
   /**
-   * When it asked for snapshots last.
+   * When it last requested snapshots.
    */
   lastScheduleTime?: string;
   /**
@@ -5811,15 +5807,14 @@ export interface SnapshotPolicyStatus {
    */
   nextScheduleTime?: string;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the schedule is valid, and no snapshot has
-   * failed).
+   * Current conditions: Ready (the schedule is valid, and no snapshot has failed).
    */
   conditions?: Condition[];
 }
 
 /**
- * A drill. It starts a clone of a machine's newest copy or backup, waits until that is ready, records the result, and
- * removes the clone. The real guest is not touched.
+ * A drill that starts a clone from a guest's copy or backup. It starts a clone of a machine's newest copy or backup,
+ * waits until that is ready, records the result, and removes the clone. The real guest is not touched.
  */
 export interface FailoverTest {
   apiVersion: "quorate.dev/v1alpha1";
@@ -5946,8 +5941,7 @@ export interface FailoverTestStatus {
    */
   lastRun?: EndedDrill;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the last drill passed), Fresh (one has passed
-   * within maxAgeDays).
+   * Current conditions: Ready (the last drill passed), Fresh (one has passed within maxAgeDays).
    */
   conditions?: Condition[];
 }
@@ -5983,7 +5977,7 @@ export interface EndedDrill {
    */
   outcome: DrillOutcome;
   /**
-   * Why, one CamelCase word.
+   * Machine-readable reason, in CamelCase.
    */
   reason: string;
   /**
@@ -6052,7 +6046,7 @@ export interface HAPolicySpec {
   maxRestarts: number;
   /**
    * To how many other nodes it is moved when it does not start, or keeps crashing. Default 1. Nodes that were tried are
-   * not tried again; the count begins anew after a successful start, or after crashes, when it has run for five minutes.
+   * not tried again; the count is reset after a successful start, or after crashes, when it has run for five minutes.
    */
   maxRelocations: number;
   /**
@@ -6064,7 +6058,7 @@ export interface HAPolicySpec {
   /**
    * For a guest with local disks: how much of what it wrote last may be lost when its node is lost, in seconds. If all
    * copies are older, it waits for its node, or for your consent (kubectl quorate consent). Choose more than the time
-   * between two runs of its ReplicationJob. Default: none, it goes on from the newest copy, whatever its age.
+   * between two runs of its ReplicationJob. Default: none, it continues from the newest copy, whatever its age.
    */
   maxDataAgeSeconds?: number;
   /**
@@ -6099,7 +6093,7 @@ export interface HAPolicyStatus {
    */
   overlapping?: number;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the HAResource of every guest is Ready).
+   * Current conditions: Ready (the HAResource of every guest is Ready).
    */
   conditions?: Condition[];
 }
@@ -6167,8 +6161,8 @@ export interface MigrationSpec {
   /**
    * Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a
    * migration needs its source. What was written after that replica stays on the old node, as a RecoveryPoint. It also
-   * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence
-   * device.
+   * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the confirmation of
+   * a fence device.
    */
   force?: MigrationForce;
   /**
@@ -6194,8 +6188,8 @@ export const OnLiveUnavailable = ["Fail", "Relocate"] as const;
 /**
  * Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a
  * migration needs its source. What was written after that replica stays on the old node, as a RecoveryPoint. It also
- * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the word of a fence
- * device.
+ * takes a guest that is not under HA, and starts it. That needs "kubectl quorate confirm-off", or the confirmation of
+ * a fence device.
  */
 export interface MigrationForce {
   /**
@@ -6238,7 +6232,7 @@ export interface MigrationStatus {
    */
   completionTime?: string;
   /**
-   * Milliseconds for which the guest stood still in a live migration.
+   * Milliseconds for which the guest was paused in a live migration.
    */
   downtimeMilliseconds?: number;
   /**
@@ -6334,7 +6328,7 @@ export interface ConsoleSessionStatus {
    */
   relayNamespace?: string;
   /**
-   * What is true at the moment, each with a reason and a message: Ready (the agent has reached the relay).
+   * Current conditions: Ready (the agent has reached the relay).
    */
   conditions?: Condition[];
 }
@@ -6740,13 +6734,13 @@ export interface BackupSpec {
    */
   bandwidth?: string;
   /**
-   * Discarded removes it from the store for good. Default Kept.
+   * Discarded removes it from the store permanently. Default Kept.
    */
   state: BackupState;
 }
 
 /**
- * Discarded removes it from the store for good. Default Kept.
+ * Discarded removes it from the store permanently. Default Kept.
  */
 export type BackupState = "Kept" | "Discarded";
 export const BackupState = ["Kept", "Discarded"] as const;
@@ -7070,7 +7064,7 @@ export interface ClusterPeerStatus {
    */
   guests?: number;
   /**
-   * When any agent last heard it.
+   * When any agent last reached it.
    */
   lastContactTime?: string;
   /**
@@ -7096,7 +7090,7 @@ export interface PeerLink {
    */
   connected: boolean;
   /**
-   * When it last heard the peer. Refreshed about once a minute.
+   * When it last reached the peer. Refreshed about once a minute.
    */
   lastContactTime?: string;
   /**
@@ -7174,7 +7168,7 @@ export interface MirrorSpec {
    */
   runNow?: string;
   /**
-   * Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
+   * Consent to start over. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
    * again. Default false.
    */
   setAside: boolean;
@@ -7313,7 +7307,7 @@ export interface GuestMirrorStatus {
    */
   handover?: string;
   /**
-   * Changes whenever what the peer said may be outdated. peer.answers echoes it.
+   * Changes whenever what the peer reported may be outdated. peer.answers echoes it.
    */
   contactRequest?: string;
   /**
@@ -7350,7 +7344,7 @@ export interface GuestMirrorStatus {
    */
   dataTime?: string;
   /**
-   * What the peer last said of this guest.
+   * What the peer last reported about this guest.
    */
   peer?: PeerStatement;
   /**
@@ -7371,7 +7365,7 @@ export interface GuestMirrorStatus {
   nodes?: MirrorVolumes[];
   /**
    * Ready: the summary. Fresh: the copy is no older than the schedule allows. Diverged: the peer was promoted while this
-   * site was the primary, and the mirror has not gone on yet.
+   * site was the primary, and the mirror has not resumed yet.
    */
   conditions?: Condition[];
 }
@@ -7462,7 +7456,7 @@ export interface MirrorSettings {
    */
   runNow?: string;
   /**
-   * Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
+   * Consent to start over. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent
    * again. Default false.
    */
   setAside: boolean;
@@ -7474,7 +7468,7 @@ export interface MirrorSettings {
 }
 
 /**
- * What the peer last said of this guest.
+ * What the peer last reported about this guest.
  */
 export interface PeerStatement {
   /**
@@ -7538,11 +7532,11 @@ export interface PeerStatement {
    */
   definition?: string;
   /**
-   * The contactRequest that the agent had read before it heard this.
+   * The contactRequest that the agent had read before it received this.
    */
   answers?: string;
   /**
-   * When an agent first heard this.
+   * When an agent first received this.
    */
   heardTime?: string;
 }
@@ -7697,8 +7691,8 @@ export interface PromotionSpec {
    */
   mirrorName?: string;
   /**
-   * Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it
-   * wrote since its last run is missing. Default Planned.
+   * Planned: the peer stops the guests, sends the rest and hands them over. Unplanned: the peer is not asked, and what
+   * it wrote since its last run is missing. Default Planned.
    */
   type: PromotionType;
   /**
@@ -7713,8 +7707,8 @@ export interface PromotionSpec {
 }
 
 /**
- * Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it
- * wrote since its last run is missing. Default Planned.
+ * Planned: the peer stops the guests, sends the rest and hands them over. Unplanned: the peer is not asked, and what
+ * it wrote since its last run is missing. Default Planned.
  */
 export type PromotionType = "Planned" | "Unplanned";
 export const PromotionType = ["Planned", "Unplanned"] as const;
@@ -7776,7 +7770,7 @@ export interface PromotedGuest {
    */
   fromEpoch?: number;
   /**
-   * It goes on with all that it wrote until then.
+   * It continues with all that it wrote until then.
    */
   dataTime?: string;
   /**

@@ -1,4 +1,4 @@
-# Copies of web1 on the two other nodes, so that it can start there. A job is named <guest>-<target>.
+# Copies of web1 on the two other nodes, so that it can start there. A job is named <guest>.<target>.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationJob
 metadata:

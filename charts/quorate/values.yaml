@@ -1,9 +1,9 @@
-# Settings of the Quorate chart. Every value is described in values.schema.json; helm refuses what is not in there.
+# Settings of the Quorate chart. Every value is described in values.schema.json; Helm rejects unknown values.
 
 image:
   # Required: where you pushed the image to, without a tag.
   repository: ""
-  # Empty: the version of the program this chart was made for.
+  # Empty: the chart's appVersion.
   tag: ""
   # sha256:…; wins over the tag.
   digest: ""
@@ -28,8 +28,8 @@ apiServer:
   port: 6443
 
 leaderElection:
-  # Where the controllers choose their leader. Another namespace, which must exist, is for platforms that close this one. To change it
-  # later, first scale the controllers to 0: two that look in different places both lead.
+  # Where the controllers choose their leader. Another namespace, which must exist, is for platforms that restrict this one. To change it
+  # later, first scale the controllers to 0: replicas with different namespaces would both lead.
   namespace: kube-system
 
 controllers:
@@ -57,13 +57,13 @@ controllers:
 agent:
   # false: the agents are systemd units of hosts that are no Kubernetes nodes.
   enabled: true
-  # Where the agents alone reach the API server, such as a proxy on 127.0.0.1 of each host. Empty: as apiServer says.
+  # Where the agents alone reach the API server, such as a proxy on 127.0.0.1 of each host. Empty: the same as apiServer.
   apiServer:
     host: ""
     port: 6443
   # A port of the hosts. Some CSI plugins, such as OpenStack's, have 9808 too: then choose another.
   metricsPort: 9808
-  # Empty: the address of the Kubernetes node. 127.0.0.1: nobody else may ask. 0.0.0.0: on all networks of the host, those of the cluster too.
+  # Empty: the address of the Kubernetes node. 127.0.0.1: local access only. 0.0.0.0: on all networks of the host, those of the cluster too.
   metricsAddress: ""
   resources:
     requests: { cpu: 20m, memory: 96Mi }
@@ -94,7 +94,7 @@ relay:
     - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
     - { key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule }
 
-# corosync-qnetd gives an outside vote to clusters with spec.qdevice.managed: of two hosts, the one that is left goes on. It runs on a
+# corosync-qnetd gives an outside vote to clusters with spec.qdevice.managed: of two hosts, the one that is left continues. It runs on a
 # Kubernetes node that is no host of a cluster.
 qnetd:
   enabled: false

@@ -21,7 +21,7 @@ spec:
         level: 2
         parameters: { ip: 10.9.0.102, plug: "7" }
 ---
-# Better made by hand than kept in Git. Keys without the name of a node are for all nodes that have a device of this name.
+# Create this Secret by hand; keep it out of Git. Keys without the name of a node are for all nodes that have a device of this name.
 apiVersion: v1
 kind: Secret
 metadata:

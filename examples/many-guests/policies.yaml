@@ -1,7 +1,7 @@
-# Three policies for any number of guests. What they make is shown by
+# Three policies for any number of guests. To list the objects that they create:
 #   kubectl get replicationjobs,haresources -n lab -l quorate.dev/policy
 #
-# Every guest is under HA, unless it says otherwise.
+# Every guest is under HA, unless it opts out.
 apiVersion: quorate.dev/v1alpha1
 kind: HAPolicy
 metadata:
@@ -27,7 +27,7 @@ spec:
     count: 2
     topologyKey: rack
 ---
-# All others, but for those that need no copy: one copy, at night.
+# All others, except those that need no copy: one copy, at night.
 apiVersion: quorate.dev/v1alpha1
 kind: ReplicationPolicy
 metadata:

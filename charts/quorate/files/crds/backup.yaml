@@ -124,7 +124,7 @@ spec:
                   title: BackupState
                   enum: [Kept, Discarded]
                   default: Kept
-                  description: Discarded removes it from the store for good. Default Kept.
+                  description: Discarded removes it from the store permanently. Default Kept.
             status:
               title: BackupStatus
               type: object
@@ -241,7 +241,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -275,8 +275,8 @@ spec:
                   title: ClusterQDevice
                   type: object
                   description: >-
-                    An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left goes on. Default: none. It comes from
-                    a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
+                    An outside vote, for clusters of an even number of nodes: of two hosts, the one that is left continues. Default: none. It comes
+                    from a corosync-qnetd that Quorate runs in Kubernetes (managed), or from one of yours (host).
                   x-kubernetes-validations:
                     - rule: self.managed || has(self.host)
                       fieldPath: .host
@@ -383,7 +383,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 256
-                      description: Why, for the event and for those who look later.
+                      description: Why, for the event and for later readers.
                       x-kubernetes-validations:
                         - rule: self.trim() != ''
                           message: says nothing; write why the missing nodes are known to be off, for those who look later
@@ -538,7 +538,7 @@ spec:
                         default: false
                         description: >-
                           Every node sees the same content there (NFS and the like), so guests move without their data. Default false. Type Directory
-                          only. It is taken at your word: a path that is not really shared loses data on failover.
+                          only. It is not verified: a path that is not really shared loses data on failover.
                       nodeNames:
                         type: array
                         minItems: 1
@@ -898,7 +898,7 @@ spec:
                     summary:
                       type: string
                       maxLength: 63
-                      description: Present, expected and needed votes in one word, for example 3/3 (2).
+                      description: Present, expected and needed votes as one string, for example 3/3 (2).
                 config:
                   title: ConfigStatus
                   type: object
@@ -1028,7 +1028,7 @@ spec:
                     summary:
                       type: string
                       maxLength: 63
-                      description: Online and total in one word, for example 3/3.
+                      description: Online and total as one string, for example 3/3.
                 storages:
                   type: array
                   maxItems: 32
@@ -1201,7 +1201,7 @@ spec:
                     contactAge:
                       title: Timing
                       type: object
-                      description: Greatest age of a ping to the other members whose answer still shows that they hear the host.
+                      description: Greatest age of a ping to the other members whose answer still shows that they reach the host.
                       properties:
                         milliseconds:
                           type: integer
@@ -1215,8 +1215,8 @@ spec:
                       title: Timing
                       type: object
                       description: >-
-                        How long a majority must have heard nothing of a node before its guests are recovered. The shorter of this and `fenceDelay`
-                        decides.
+                        How long a majority must have received nothing from a node before its guests are recovered. The shorter of this and
+                        `fenceDelay` decides.
                       properties:
                         milliseconds:
                           type: integer
@@ -1345,13 +1345,13 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), Quorate, ConfigInSync (every member runs
-                    config.version), Armed (guests are guarded; reason Armed, Idle, Disarming or Disarmed), QDeviceConnected, QuorumOverridden,
-                    TopologySound, TimingsSafe, Adopted (the hosts follow this object; False: it can take them over with your consent, or a problem
-                    prevents that), StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier
-                    state, and nothing is started, moved or recovered until all nodes have said what runs on them; reasons Comparing, Settled),
-                    ToleratesHostLoss (the guests under HA would all go on after the loss of any one host, with enough memory), StorageInUse (bad when
-                    True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
+                    Current conditions: Ready (the summary), Quorate, ConfigInSync (every member runs config.version), Armed (guests are guarded;
+                    reason Armed, Idle, Disarming or Disarmed), QDeviceConnected, QuorumOverridden, TopologySound, TimingsSafe, Adopted (the hosts
+                    follow this object; False: it can take them over with your consent, or a problem prevents that), StoreWentBack (bad when True;
+                    absent while it never was so: the API server's store was put back to an earlier state, and nothing is started, moved or recovered
+                    until all nodes have said what runs on them; reasons Comparing, Settled), ToleratesHostLoss (the guests under HA would all
+                    continue after the loss of any one host, with enough memory), StorageInUse (bad when True, else absent: the spec has a storage no
+                    longer, or in another place, and guests have volumes there).
                   items:
                     title: Condition
                     type: object
@@ -1388,7 +1388,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

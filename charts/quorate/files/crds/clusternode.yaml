@@ -1179,7 +1179,7 @@ spec:
                     summary:
                       type: string
                       maxLength: 63
-                      description: Time-out and state in one word, for example 10s armed.
+                      description: Time-out and state as one string, for example 10s armed.
                     message:
                       type: string
                       maxLength: 1024
@@ -1305,8 +1305,8 @@ spec:
                                 - Silence
                                 - Membership
                               description: >-
-                                Silence: hosts with a majority of the votes had heard nothing of the node for long enough. Membership: their agents
-                                had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
+                                Silence: hosts with a majority of the votes had received nothing from the node for long enough. Membership: their
+                                agents had reported memberships without it for long enough. Absent: it was proven without time, see `by`.
                             lease:
                               title: ProofLease
                               type: object
@@ -1332,8 +1332,8 @@ spec:
                                   type: integer
                                   format: int64
                                   description: >-
-                                    The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted by
-                                    corosync's word alone.
+                                    The host's watchdog was petted only while a majority answered pings of at most this age. Absent: it was petted
+                                    only on corosync's quorum.
                             timings:
                               title: ProofTimings
                               type: object
@@ -1376,7 +1376,7 @@ spec:
                                 silenceDelayMilliseconds:
                                   type: integer
                                   format: int64
-                                  description: How long a majority must have heard nothing of the node (S).
+                                  description: How long a majority must have received nothing from the node (S).
                                 leaseDurationMilliseconds:
                                   type: integer
                                   format: int64
@@ -1522,8 +1522,8 @@ spec:
                           - 'Off'
                           - Failed
                         description: >-
-                          Off: after the order, every device of the level said that the host has no power. Failed: anything else, also when a device
-                          did not answer.
+                          Off: after the order, every device of the level reported that the host has no power. Failed: anything else, also when a
+                          device did not answer.
                       message:
                         type: string
                         maxLength: 512
@@ -1536,7 +1536,7 @@ spec:
                     - nodeName
                     - deviceName
                   description: >-
-                    What the fence devices of another node said when this node's agent asked them last. Each node is looked after by one agent, which
+                    What the fence devices of another node reported when this node's agent asked them last. Each node is monitored by one agent, which
                     asks its devices for their status every five minutes.
                   items:
                     title: FenceDeviceCheck
@@ -1563,8 +1563,8 @@ spec:
                           - Failed
                           - Mistaken
                         description: >-
-                          Works: it answers. Failed: it does not. Mistaken: it said that the host is off while the host's agent was at work, so it
-                          belongs to something else. HA does not use such a device.
+                          Works: it answers. Failed: it does not. Mistaken: it reported the host off while the host's agent was running, so it belongs
+                          to something else. HA does not use such a device.
                       message:
                         type: string
                         maxLength: 512
@@ -1576,13 +1576,13 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), Member (in the quorate membership), AgentReady,
-                    HostAssigned (False: the host is not assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a
-                    ClusterNode for it, too), LinksHealthy, WatchdogArmed, SignInLasts (False when the client certificate of an agent outside of
-                    Kubernetes ends soon), GuestsConfined (machines run as their own users and see only their own files of the host), Accelerated
-                    (False: machines are emulated, or the host has no QEMU), FencingWorks (its fence devices answer; absent without devices),
-                    Removable (why it can or cannot be removed), AddressDrift (a host name resolves to another address now), Cordoned (only while the
-                    Kubernetes Node is), Drained (only from kubectl drain until uncordon, which is maintenance; False: why the drain waits).
+                    Current conditions: Ready (the summary), Member (in the quorate membership), AgentReady, HostAssigned (False: the host is not
+                    assigned to this cluster; reason HostClaimedElsewhere, True or False: another namespace has a ClusterNode for it, too),
+                    LinksHealthy, WatchdogArmed, SignInLasts (False when the client certificate of an agent outside of Kubernetes ends soon),
+                    GuestsConfined (machines run as their own users and see only their own files of the host), Accelerated (False: machines are
+                    emulated, or the host has no QEMU), FencingWorks (its fence devices answer; absent without devices), Removable (why it can or
+                    cannot be removed), AddressDrift (a host name resolves to another address now), Cordoned (only while the Kubernetes Node is),
+                    Drained (only from kubectl drain until uncordon, which is maintenance; False: why the drain waits).
                   items:
                     title: Condition
                     type: object
@@ -1619,7 +1619,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -35,7 +35,7 @@ spec:
         - name: Contact
           type: date
           jsonPath: .status.lastContactTime
-          description: When it was last heard.
+          description: When it last responded.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -252,7 +252,7 @@ spec:
                 lastContactTime:
                   type: string
                   format: date-time
-                  description: When any agent last heard it.
+                  description: When any agent last reached it.
                 nodes:
                   type: array
                   maxItems: 64
@@ -275,7 +275,7 @@ spec:
                       lastContactTime:
                         type: string
                         format: date-time
-                        description: When it last heard the peer. Refreshed about once a minute.
+                        description: When it last reached the peer. Refreshed about once a minute.
                       reason:
                         type: string
                         maxLength: 63
@@ -318,7 +318,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -123,7 +123,7 @@ spec:
                   maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
-                  description: "What is true at the moment, each with a reason and a message: Ready (the agent has reached the relay)."
+                  description: "Current conditions: Ready (the agent has reached the relay)."
                   items:
                     title: Condition
                     type: object
@@ -152,7 +152,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

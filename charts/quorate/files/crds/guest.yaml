@@ -2102,7 +2102,7 @@ spec:
                             - Relocate
                             - Freeze
                             - Error
-                          description: 'What to do. None and Freeze: leave it. Error: leave it, it was given up.'
+                          description: 'What to do. None and Freeze: leave it. Error: leave it; retries are exhausted.'
                         targetNodeName:
                           type: string
                           maxLength: 63
@@ -2220,7 +2220,7 @@ spec:
                     - Unknown
                     - Failed
                   description: >-
-                    What it does. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and since when
+                    Current state. Unknown: the driver cannot say, or the host is lost; then the condition Ready says what it was, and since when
                     nobody has confirmed it. Failed: it ended by itself or could not start.
                 lastNodeName:
                   type: string
@@ -2447,7 +2447,7 @@ spec:
                               - SCSI
                               - SATA
                               - CD
-                            description: The bus that it is on. PCIBridge takes the devices that the root bus has no room for.
+                            description: The bus that it is on. PCIBridge takes the devices that the root bus has no slot for.
                           slot:
                             type: integer
                             format: int32
@@ -2459,9 +2459,8 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the summary), DataPresent (all volumes are there),
-                    RestartRequired (a change waits for the next start), VmidUnique (False while another Guest has its vmid too; of those only the
-                    oldest is started).
+                    Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change waits for the next start),
+                    VmidUnique (False while another Guest has its vmid too; of those only the oldest is started).
                   items:
                     title: Condition
                     type: object
@@ -2498,7 +2497,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

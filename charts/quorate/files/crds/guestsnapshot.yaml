@@ -177,7 +177,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (it can be restored), Replicated (the targets of all
+                    Current conditions: Ready (it can be restored), Replicated (the targets of all
                     ReplicationJobs have it), DataUnwanted (the controllers allow agents to destroy it), DataRemoved.
                   items:
                     title: Condition
@@ -207,7 +207,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -185,7 +185,7 @@ spec:
                                 - DoesNotExist
                               description: >-
                                 In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-                                label, whatever its value. DoesNotExist: there is none.
+                                label, whatever its value. DoesNotExist: the label is absent.
                             values:
                               type: array
                               maxItems: 64
@@ -244,7 +244,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
-                  description: 'What is true at the moment, each with a reason and a message: Ready (all of its nodes exist).'
+                  description: 'Current conditions: Ready (all of its nodes exist).'
                   items:
                     title: Condition
                     type: object
@@ -281,7 +281,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

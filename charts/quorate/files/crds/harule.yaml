@@ -173,7 +173,7 @@ spec:
                                   - DoesNotExist
                                 description: >-
                                   In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-                                  label, whatever its value. DoesNotExist: there is none.
+                                  label, whatever its value. DoesNotExist: the label is absent.
                               values:
                                 type: array
                                 maxItems: 64
@@ -291,7 +291,7 @@ spec:
                                     - DoesNotExist
                                   description: >-
                                     In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such
-                                    a label, whatever its value. DoesNotExist: there is none.
+                                    a label, whatever its value. DoesNotExist: the label is absent.
                                 values:
                                   type: array
                                   maxItems: 64
@@ -426,7 +426,7 @@ spec:
                                   - DoesNotExist
                                 description: >-
                                   In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-                                  label, whatever its value. DoesNotExist: there is none.
+                                  label, whatever its value. DoesNotExist: the label is absent.
                               values:
                                 type: array
                                 maxItems: 64
@@ -533,7 +533,7 @@ spec:
                                   - DoesNotExist
                                 description: >-
                                   In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-                                  label, whatever its value. DoesNotExist: there is none.
+                                  label, whatever its value. DoesNotExist: the label is absent.
                               values:
                                 type: array
                                 maxItems: 64
@@ -616,7 +616,7 @@ spec:
                                   - DoesNotExist
                                 description: >-
                                   In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a
-                                  label, whatever its value. DoesNotExist: there is none.
+                                  label, whatever its value. DoesNotExist: the label is absent.
                               values:
                                 type: array
                                 maxItems: 64
@@ -668,7 +668,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
-                  description: 'What is true at the moment, each with a reason and a message: Ready (in force, or why not).'
+                  description: 'Current conditions: Ready (in force, or why not).'
                   items:
                     title: Condition
                     type: object
@@ -705,7 +705,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -52,7 +52,7 @@ spec:
           type: integer
           jsonPath: .status.downtimeMilliseconds
           priority: 1
-          description: Milliseconds for which the guest stood still.
+          description: Milliseconds for which the guest was paused.
         - name: Message
           type: string
           jsonPath: .status.conditions[?(@.type=="Succeeded")].message
@@ -188,7 +188,7 @@ spec:
                   description: >-
                     Take the guest from a node that is proven off, from its last replica on the target. Default: absent; then a migration needs its
                     source. What was written after that replica stays on the old node, as a RecoveryPoint. It also takes a guest that is not under HA,
-                    and starts it. That needs "kubectl quorate confirm-off", or the word of a fence device.
+                    and starts it. That needs "kubectl quorate confirm-off", or the confirmation of a fence device.
                   properties:
                     acceptDataAgeSeconds:
                       type: integer
@@ -271,7 +271,7 @@ spec:
                 downtimeMilliseconds:
                   type: integer
                   format: int64
-                  description: Milliseconds for which the guest stood still in a live migration.
+                  description: Milliseconds for which the guest was paused in a live migration.
                 ageOfDataSeconds:
                   type: integer
                   format: int64
@@ -342,7 +342,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

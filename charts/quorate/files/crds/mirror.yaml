@@ -153,7 +153,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                             description: >-
                               In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label,
-                              whatever its value. DoesNotExist: there is none.
+                              whatever its value. DoesNotExist: the label is absent.
                           values:
                             type: array
                             maxItems: 64
@@ -278,7 +278,7 @@ spec:
                 setAside:
                   type: boolean
                   default: false
-                  description: Consent to begin anew. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default false.
+                  description: Consent to start over. A copy at the peer that no difference fits becomes a RecoveryPoint there, and all is sent again. Default false.
                 afterRestart:
                   title: AfterSiteRestart
                   type: string
@@ -338,7 +338,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -97,7 +97,7 @@ spec:
                   enum: [Planned, Unplanned]
                   default: Planned
                   description: >-
-                    Planned: the peer stops the guests, sends the rest and gives them up. Unplanned: the peer is not asked, and what it wrote since its last run
+                    Planned: the peer stops the guests, sends the rest and hands them over. Unplanned: the peer is not asked, and what it wrote since its last run
                     is missing. Default Planned.
                 confirmPeerIsOff:
                   type: string
@@ -167,7 +167,7 @@ spec:
                       dataTime:
                         type: string
                         format: date-time
-                        description: It goes on with all that it wrote until then.
+                        description: It continues with all that it wrote until then.
                       startTime:
                         type: string
                         format: date-time
@@ -214,7 +214,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -54,7 +54,7 @@ spec:
           title: RecoveryPoint
           type: object
           description: >-
-            Data of one volume that its guest did not go on with, such as what it wrote last on a node that was lost. The agent of that node makes
+            Data of one volume that its guest did not continue with, such as what it wrote last on a node that was lost. The agent of that node makes
             the object, and makes it again if it is deleted. Only spec.state Discarded and the limits of Cluster.spec.recoveryPoints destroy data.
           required: [spec]
           properties:
@@ -131,8 +131,8 @@ spec:
                   enum: [NodeLost, NewerCopy, CopyChanged, Replaced, Inspected]
                   description: >-
                     Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than the one from
-                    which the guest went on. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the way. Inspected: a person
-                    asked to look at the copy. Replaced: it was the disk of the guest until another RecoveryPoint was promoted.
+                    which the guest continued. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the way. Inspected: a person
+                    asked to inspect the copy. Replaced: it was the disk of the guest until another RecoveryPoint was promoted.
                 keptTime:
                   type: string
                   format: date-time
@@ -188,7 +188,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (it is as spec.state asks), Expiring (it is discarded within
+                    Current conditions: Ready (it is as spec.state asks), Expiring (it is discarded within
                     a day).
                   items:
                     title: Condition
@@ -218,7 +218,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

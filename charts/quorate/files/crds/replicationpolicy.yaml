@@ -136,7 +136,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                             description: >-
                               In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                              its value. DoesNotExist: there is none.
+                              its value. DoesNotExist: the label is absent.
                           values:
                             type: array
                             maxItems: 64
@@ -225,7 +225,7 @@ spec:
                                 enum: [In, NotIn, Exists, DoesNotExist]
                                 description: >-
                                   In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                                  its value. DoesNotExist: there is none.
+                                  its value. DoesNotExist: the label is absent.
                               values:
                                 type: array
                                 maxItems: 64
@@ -396,7 +396,7 @@ spec:
                 covered:
                   type: integer
                   format: int32
-                  description: Those that have complete copies on as many nodes as asked for.
+                  description: Those that have complete copies on as many nodes as requested.
                 stale:
                   type: integer
                   format: int32
@@ -411,7 +411,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (every guest has its copies), Fresh (no copy is older than
+                    Current conditions: Ready (every guest has its copies), Fresh (no copy is older than
                     spec.maxDataAgeSeconds), RemovalPending (jobs of guests that no policy selects any more will be deleted; the message says when).
                   items:
                     title: Condition
@@ -441,7 +441,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

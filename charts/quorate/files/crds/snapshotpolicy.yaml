@@ -45,7 +45,7 @@ spec:
           type: object
           description: >-
             Takes GuestSnapshots of all guests with certain labels by a schedule, and deletes the old ones. Its snapshots have the label
-            quorate.dev/policy; remove that to keep one for good. They stay when the policy is deleted.
+            quorate.dev/policy; remove that to keep one permanently. They stay when the policy is deleted.
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$') && self.metadata.name.size() <= 40
@@ -121,7 +121,7 @@ spec:
                             enum: [In, NotIn, Exists, DoesNotExist]
                             description: >-
                               In: the label has one of the values. NotIn: it has none of them, or there is no such label. Exists: there is such a label, whatever
-                              its value. DoesNotExist: there is none.
+                              its value. DoesNotExist: the label is absent.
                           values:
                             type: array
                             maxItems: 64
@@ -209,7 +209,7 @@ spec:
                 lastScheduleTime:
                   type: string
                   format: date-time
-                  description: When it asked for snapshots last.
+                  description: When it last requested snapshots.
                 nextScheduleTime:
                   type: string
                   format: date-time
@@ -220,7 +220,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    What is true at the moment, each with a reason and a message: Ready (the schedule is valid, and no snapshot has failed).
+                    Current conditions: Ready (the schedule is valid, and no snapshot has failed).
                   items:
                     title: Condition
                     type: object
@@ -249,7 +249,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
-                        description: Why, one CamelCase word for machines.
+                        description: Machine-readable reason, in CamelCase.
                       message:
                         type: string
                         maxLength: 4096

@@ -1,0 +1,8 @@
+# Boots a clone of web1's newest copy each Sunday (docs/drills.md).
+apiVersion: quorate.dev/v1alpha1
+kind: FailoverTest
+metadata: { name: web1-drill, namespace: lab }
+spec:
+  guestName: web1
+  readiness: { type: Console, text: "login:" }
+  schedule: sun 04:00
