@@ -17,6 +17,13 @@ describe("what a user of kubectl sees", { skip }, () => {
   });
   after(() => controlPlane?.stop());
 
+  it("accepts the examples of each feature", async () => {
+    const folders = "backups containers drills images migration placement second-site snapshots".split(" ");
+    const files = folders.flatMap((folder) => ["-f", join(examples, folder)]);
+    const { stdout } = await controlPlane.kubectl(["create", "--dry-run=server", ...files]);
+    assert.match(stdout, /^promotion\.quorate\.dev\/web1 created/m);
+  });
+
   it("the examples, applied again, change nothing", async () => {
     const versions = ["get", "quorate", "-n", "lab", "-o", "jsonpath={.items[*].metadata.resourceVersion}"];
     const { stdout: first } = await controlPlane.kubectl(versions);

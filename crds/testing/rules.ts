@@ -21,8 +21,8 @@ function decide(rule: string, value: string): boolean | undefined {
 }
 
 const tests: [RegExp, (value: string, argument: string) => boolean][] = [
-  [/^self\.matches\('([^']*)'\)$/, (value, pattern) => new RegExp(pattern).test(value)],
-  [/^self\.lowerAscii\(\)\.matches\('([^']*)'\)$/, (value, pattern) => new RegExp(pattern).test(value.toLowerCase())],
+  [/^self\.matches\('([^']*)'\)$/, (value, pattern) => fromRE2(pattern).test(value)],
+  [/^self\.lowerAscii\(\)\.matches\('([^']*)'\)$/, (value, pattern) => fromRE2(pattern).test(value.toLowerCase())],
   [/^self != '([^']*)'$/, (value, other) => value !== other],
   [/^self\.trim\(\) != ''$/, (value) => value.trim() !== ""],
   [/^int\(self\) <= ([0-9]+)$/, (value, most) => Number(value) <= Number(most)],
@@ -44,6 +44,11 @@ function test(text: string, value: string): boolean | undefined {
     if (match !== null) return holds(value, match[1] ?? "");
   }
   return undefined;
+}
+
+/** In RE2, a `]` at the start of a class is a literal. In JavaScript, it ends the class. */
+function fromRE2(pattern: string): RegExp {
+  return new RegExp(pattern.replaceAll("[]", "[\\]"));
 }
 
 /** As Kubernetes sees it: IPv4 in four parts or IPv6 without a zone. */
