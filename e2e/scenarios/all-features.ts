@@ -20,7 +20,8 @@ export const MACHINE = "web1";
 export const CONTAINER = "ct1";
 export const CONTAINER_ADDRESS = "10.6.2.210";
 export const STORE = "vault";
-export const INTERVAL_SECONDS = 20;
+/** Six copies at a shorter interval leave two cores no time for anything else. */
+export const INTERVAL_SECONDS = 50;
 export const PATIENCE_MS = 240_000;
 
 const CHECKOUT = join(import.meta.dirname, "../..");

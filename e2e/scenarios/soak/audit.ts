@@ -69,7 +69,7 @@ async function leaksOn(host: LabHost, guests: readonly Guest[]): Promise<string[
   );
   const crowded = volumes.filter((name) => data.filter((each) => each.includes(`${name}`)).length > MOST_SNAPSHOTS + 1);
   const here = guests.filter(({ status }) => status?.nodeName === host.name).map(({ metadata }) => metadata.name);
-  const units = await lines("systemctl list-units --plain --no-legend 'quorate-guest*' | cut -d' ' -f1");
+  const units = await lines("systemctl list-units --plain --no-legend 'quorate-guest-*' | cut -d' ' -f1");
   return [
     ...data.filter((name) => !expected.test(name)),
     ...crowded.map((name) => `${name} has too many snapshots: ${data.filter((each) => each.includes(`${name}`))}`),
