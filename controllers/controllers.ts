@@ -13,6 +13,7 @@ import { Crm, unattendedController } from "./ha/index.ts";
 import { imagesController } from "./images/index.ts";
 import { membershipController } from "./membership/index.ts";
 import { mirrorsController, showMirrors } from "./mirrors/index.ts";
+import { notificationAccessController, notificationsController } from "./notifications/index.ts";
 import { policyController, showPolicies } from "./policies/index.ts";
 import { qdeviceController } from "./qdevice/index.ts";
 import { replicationController, showCopies } from "./replication/index.ts";
@@ -57,6 +58,7 @@ export type ControllerName =
   | "console"
   | "drain"
   | "snapshots"
+  | "notifications"
   | "images";
 
 const ALL: readonly ControllerName[] = [
@@ -73,6 +75,7 @@ const ALL: readonly ControllerName[] = [
   "console",
   "drain",
   "snapshots",
+  "notifications",
   "images",
 ];
 
@@ -136,6 +139,12 @@ export class Controllers {
       ...(only.includes("console") ? [runController(consoleController(client), parts)] : []),
       ...(only.includes("snapshots")
         ? [runController(snapshotsController(client), parts), runController(drillsController(), parts)]
+        : []),
+      ...(only.includes("notifications")
+        ? [
+            runController(notificationsController({ client, signal }), parts),
+            runController(notificationAccessController(parts), parts),
+          ]
         : []),
       ...(only.includes("drain") ? [runDrain(parts)] : []),
       ...(only.includes("policies") ? [runController(policyController(), parts)] : []),

@@ -758,6 +758,69 @@ spec:
                         Stop guarding the whole cluster, for work on the network. Freeze: guests stay as they are and are guarded again after. Ignore:
                         as if not under HA; you may start, stop and move them. Default: absent, which means armed. It takes effect when running fences,
                         recoveries and moves are over; see the condition Armed.
+                notifications:
+                  title: NotificationSettings
+                  type: object
+                  description: Webhooks that are told when a problem begins and when it is resolved. Default none.
+                  properties:
+                    receivers:
+                      type: array
+                      maxItems: 4
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [name]
+                      description: Where problems are sent. Default none.
+                      items:
+                        title: NotificationReceiver
+                        type: object
+                        required: [name, format, secretName]
+                        description: One entry.
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                            x-kubernetes-validations:
+                              - rule: self != 'heartbeat'
+                                message: the name heartbeat stands for spec.notifications.heartbeat; choose another
+                            description: Its name in messages and in the status.
+                          format:
+                            title: NotificationFormat
+                            type: string
+                            enum: [Alertmanager, Slack, Ntfy]
+                            description: The webhook JSON that Alertmanager sends, a Slack incoming webhook, or an ntfy topic.
+                          secretName:
+                            type: string
+                            maxLength: 253
+                            description: A Secret of this namespace with the key url, and optionally headers and ca.crt. You must be allowed to read it.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                message: not the name of a Secret; use lower-case letters, digits and inner hyphens
+                          minSeverity:
+                            title: Severity
+                            type: string
+                            enum: [Info, Warning, Critical]
+                            default: Warning
+                            description: Less severe problems are not sent. Default Warning.
+                    heartbeat:
+                      title: NotificationHeartbeat
+                      type: object
+                      required: [secretName]
+                      description: A URL that is requested while the controllers run and the cluster is quorate. Default none.
+                      properties:
+                        secretName:
+                          type: string
+                          maxLength: 253
+                          description: A Secret of this namespace with the key url, and optionally headers and ca.crt. You must be allowed to read it.
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                              message: not the name of a Secret; use lower-case letters, digits and inner hyphens
+                        intervalSeconds:
+                          type: integer
+                          format: int32
+                          minimum: 10
+                          maximum: 86400
+                          default: 60
+                          description: Seconds between two requests. Default 60.
             status:
               title: ClusterStatus
               type: object
@@ -1170,6 +1233,102 @@ spec:
                       type: string
                       format: date-time
                       description: When the change began.
+                notifications:
+                  title: NotificationStatus
+                  type: object
+                  description: What was delivered, so that a new leader neither loses nor repeats a message.
+                  properties:
+                    problems:
+                      type: array
+                      maxItems: 100
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [key]
+                      description: Open problems, and resolved ones that are recent or not delivered yet.
+                      items:
+                        title: NotifiedProblem
+                        type: object
+                        required: [key, type, severity, name, title, cause, remedy, startTime]
+                        description: One entry.
+                        properties:
+                          key:
+                            type: string
+                            maxLength: 512
+                            description: Identifies the problem.
+                          type:
+                            type: string
+                            maxLength: 253
+                            description: The kind of the object, and what is wrong with it.
+                          severity:
+                            title: Severity
+                            type: string
+                            enum: [Info, Warning, Critical]
+                            description: How urgent it is.
+                          name:
+                            type: string
+                            maxLength: 253
+                            description: The name of the object.
+                          title:
+                            type: string
+                            maxLength: 253
+                            description: The problem in a few words.
+                          cause:
+                            type: string
+                            maxLength: 512
+                            description: Why, shortened.
+                          remedy:
+                            type: string
+                            maxLength: 1024
+                            description: What to do.
+                          startTime:
+                            type: string
+                            format: date-time
+                            description: When it was first observed.
+                          endTime:
+                            type: string
+                            format: date-time
+                            description: When it was resolved.
+                          announcedTo:
+                            type: array
+                            maxItems: 4
+                            x-kubernetes-list-type: atomic
+                            description: Receivers that have its beginning, and not its resolution.
+                            items:
+                              type: string
+                              maxLength: 63
+                              description: The name of a receiver.
+                          missedBy:
+                            type: array
+                            maxItems: 4
+                            x-kubernetes-list-type: atomic
+                            description: Receivers that did not have its beginning when it was resolved.
+                            items:
+                              type: string
+                              maxLength: 63
+                              description: The name of a receiver.
+                    failures:
+                      type: array
+                      maxItems: 5
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [name]
+                      description: Receivers whose last delivery failed.
+                      items:
+                        title: NotificationFailure
+                        type: object
+                        required: [name, message]
+                        description: One entry.
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 63
+                            description: The receiver, or heartbeat.
+                          message:
+                            type: string
+                            maxLength: 512
+                            description: Why it failed.
+                    lastTest:
+                      type: string
+                      maxLength: 253
+                      description: The last value of the annotation quorate.dev/notification-test that was served.
                 requiredPorts:
                   type: array
                   maxItems: 32
@@ -1212,6 +1371,7 @@ spec:
                     prevents that), StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier
                     state, and nothing is started, moved or recovered until all nodes have said what runs on them; reasons Comparing, Settled),
                     ToleratesHostLoss (the guests under HA would all continue after the loss of any one host, with enough memory),
+                    NotificationsDelivered (only with spec.notifications; False while a receiver or the heartbeat fails),
                     StorageInUse (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
                   items:
                     title: Condition

@@ -62,6 +62,7 @@ export {
   INSPECT_ANNOTATION,
   NODE_CHANGED,
   NOT_CONFIRMED,
+  NOTIFICATION_TEST_ANNOTATION,
   POLICY_LABEL,
   POLICY_SETTINGS_ANNOTATION,
   PROVISIONED_ANNOTATION,
@@ -208,6 +209,7 @@ export {
   silencesIn,
   VACATED_ANNOTATION,
 } from "./rules/node-lease.ts";
+export { findIncidents, findProblems, isBad, type Problem, rankOfProblem, type Subject } from "./rules/problems.ts";
 export { bytesOf } from "./rules/quantity.ts";
 export {
   guestsOfRule,

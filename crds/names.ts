@@ -76,3 +76,6 @@ export const CLOCK_AHEAD = "ClockAhead";
 
 /** How often the status of a ReplicationJob with an interval is written, while its runs succeed. */
 export const SHOWN_EVERY_SECONDS = 60;
+
+/** On a Cluster: each new value, `<id>` or `<id>/<receiver>`, sends a sample notification. */
+export const NOTIFICATION_TEST_ANNOTATION = "quorate.dev/notification-test";

@@ -97,6 +97,10 @@ export interface ClusterSpec {
    * How guests under HA are guarded.
    */
   ha: ClusterHA;
+  /**
+   * Webhooks that are told when a problem begins and when it is resolved. Default none.
+   */
+  notifications?: NotificationSettings;
 }
 
 /**
@@ -480,6 +484,68 @@ export type DisarmMode = "Freeze" | "Ignore";
 export const DisarmMode = ["Freeze", "Ignore"] as const;
 
 /**
+ * Webhooks that are told when a problem begins and when it is resolved. Default none.
+ */
+export interface NotificationSettings {
+  /**
+   * Where problems are sent. Default none.
+   */
+  receivers?: NotificationReceiver[];
+  /**
+   * A URL that is requested while the controllers run and the cluster is quorate. Default none.
+   */
+  heartbeat?: NotificationHeartbeat;
+}
+
+/**
+ * One entry.
+ */
+export interface NotificationReceiver {
+  /**
+   * Its name in messages and in the status.
+   */
+  name: string;
+  /**
+   * The webhook JSON that Alertmanager sends, a Slack incoming webhook, or an ntfy topic.
+   */
+  format: NotificationFormat;
+  /**
+   * A Secret of this namespace with the key url, and optionally headers and ca.crt. You must be allowed to read it.
+   */
+  secretName: string;
+  /**
+   * Less severe problems are not sent. Default Warning.
+   */
+  minSeverity: Severity;
+}
+
+/**
+ * The webhook JSON that Alertmanager sends, a Slack incoming webhook, or an ntfy topic.
+ */
+export type NotificationFormat = "Alertmanager" | "Slack" | "Ntfy";
+export const NotificationFormat = ["Alertmanager", "Slack", "Ntfy"] as const;
+
+/**
+ * Less severe problems are not sent. Default Warning.
+ */
+export type Severity = "Info" | "Warning" | "Critical";
+export const Severity = ["Info", "Warning", "Critical"] as const;
+
+/**
+ * A URL that is requested while the controllers run and the cluster is quorate. Default none.
+ */
+export interface NotificationHeartbeat {
+  /**
+   * A Secret of this namespace with the key url, and optionally headers and ca.crt. You must be allowed to read it.
+   */
+  secretName: string;
+  /**
+   * Seconds between two requests. Default 60.
+   */
+  intervalSeconds: number;
+}
+
+/**
  * What the cluster is. Written by the controllers.
  */
 export interface ClusterStatus {
@@ -536,6 +602,10 @@ export interface ClusterStatus {
    */
   rollout?: RolloutStatus;
   /**
+   * What was delivered, so that a new leader neither loses nor repeats a message.
+   */
+  notifications?: NotificationStatus;
+  /**
    * What firewalls between the nodes must let through.
    */
   requiredPorts?: RequiredPort[];
@@ -546,8 +616,8 @@ export interface ClusterStatus {
    * StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier state,
    * and nothing is started, moved or recovered until all nodes have said what runs on them; reasons Comparing, Settled),
    * ToleratesHostLoss (the guests under HA would all continue after the loss of any one host, with enough memory),
-   * StorageInUse (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have
-   * volumes there).
+   * NotificationsDelivered (only with spec.notifications; False while a receiver or the heartbeat fails), StorageInUse
+   * (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
    */
   conditions?: Condition[];
 }
@@ -852,6 +922,88 @@ export interface RolloutStatus {
    * When the change began.
    */
   startTime?: string;
+}
+
+/**
+ * What was delivered, so that a new leader neither loses nor repeats a message.
+ */
+export interface NotificationStatus {
+  /**
+   * Open problems, and resolved ones that are recent or not delivered yet.
+   */
+  problems?: NotifiedProblem[];
+  /**
+   * Receivers whose last delivery failed.
+   */
+  failures?: NotificationFailure[];
+  /**
+   * The last value of the annotation quorate.dev/notification-test that was served.
+   */
+  lastTest?: string;
+}
+
+/**
+ * One entry.
+ */
+export interface NotifiedProblem {
+  /**
+   * Identifies the problem.
+   */
+  key: string;
+  /**
+   * The kind of the object, and what is wrong with it.
+   */
+  type: string;
+  /**
+   * How urgent it is.
+   */
+  severity: Severity;
+  /**
+   * The name of the object.
+   */
+  name: string;
+  /**
+   * The problem in a few words.
+   */
+  title: string;
+  /**
+   * Why, shortened.
+   */
+  cause: string;
+  /**
+   * What to do.
+   */
+  remedy: string;
+  /**
+   * When it was first observed.
+   */
+  startTime: string;
+  /**
+   * When it was resolved.
+   */
+  endTime?: string;
+  /**
+   * Receivers that have its beginning, and not its resolution.
+   */
+  announcedTo?: string[];
+  /**
+   * Receivers that did not have its beginning when it was resolved.
+   */
+  missedBy?: string[];
+}
+
+/**
+ * One entry.
+ */
+export interface NotificationFailure {
+  /**
+   * The receiver, or heartbeat.
+   */
+  name: string;
+  /**
+   * Why it failed.
+   */
+  message: string;
 }
 
 /**

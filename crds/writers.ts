@@ -33,6 +33,7 @@ export const MANAGERS = {
   certificates: "quorate-certificates",
   storages: "quorate-storages",
   resilience: "quorate-resilience",
+  notifications: "quorate-notifications",
   policies: "quorate-policies",
   images: "quorate-images",
   templates: "quorate-templates",
@@ -137,6 +138,12 @@ export const WRITERS: readonly Writer[] = [
     manager: MANAGERS.resilience,
     who: "resilience controller",
     owns: conditions("ToleratesHostLoss"),
+  },
+  {
+    kind: "Cluster",
+    manager: MANAGERS.notifications,
+    who: "notifications controller",
+    owns: [...status("notifications"), ...conditions("NotificationsDelivered")],
   },
   { kind: "Cluster", manager: MANAGERS.haStore, who: "CRM", owns: conditions("StoreWentBack") },
   {

@@ -29,7 +29,9 @@ import {
   type Mirror,
   nodeLeaseName,
   REPLICATION_JOBS,
+  REPLICATION_POLICIES,
   type ReplicationJob,
+  type ReplicationPolicy,
   type ResolvedGroup,
   type ResolvedRule,
   resolveGroup,
@@ -135,8 +137,16 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
   return [...new Set(clusters.items.map(({ metadata }) => metadata.namespace ?? ""))].sort();
 }
 
-/** What protects the data of guests besides replication, and can fail unnoticed. */
-export type Safeguard = BackupStore | BackupPolicy | SnapshotPolicy | FailoverTest | ClusterPeer | Mirror | GuestMirror;
+/** What protects the data of guests besides replication jobs, and can fail unnoticed. */
+export type Safeguard =
+  | BackupStore
+  | BackupPolicy
+  | SnapshotPolicy
+  | FailoverTest
+  | ClusterPeer
+  | Mirror
+  | GuestMirror
+  | ReplicationPolicy;
 
 export async function readSafeguards(client: Reader, namespace: string): Promise<Safeguard[]> {
   const types = [
@@ -147,6 +157,7 @@ export async function readSafeguards(client: Reader, namespace: string): Promise
     CLUSTER_PEERS,
     MIRRORS,
     GUEST_MIRRORS,
+    REPLICATION_POLICIES,
   ];
   return (await Promise.all(types.map((type) => listIfServed<Safeguard>(client, type, namespace)))).flatMap(byName);
 }

@@ -1,5 +1,5 @@
+import { isBad } from "../crds/index.ts";
 import { ageOf } from "./age.ts";
-import { isBad } from "./attention.ts";
 import type { Look } from "./palette.ts";
 import { type Palette, paintOfState } from "./palette.ts";
 import { table } from "./table.ts";

@@ -19,6 +19,7 @@ import { addImages } from "./images/command.ts";
 import { addImporting } from "./import/index.ts";
 import { addMigrating } from "./migrate-command.ts";
 import { addMirrors, addPeers, addPromoting } from "./mirrors/index.ts";
+import { addNotify } from "./notify/index.ts";
 import { addReboot } from "./reboot/index.ts";
 import { addRecoveryPoints } from "./recovery-point-commands.ts";
 import { addReplication } from "./replication-commands.ts";
@@ -88,6 +89,7 @@ export function program(): Command {
     addUpgrade,
     addConsoles,
     addImages,
+    addNotify,
   ])
     add(top);
   return top;

@@ -4,13 +4,14 @@ import {
   findCondition,
   type Guest,
   type HAResource,
+  isBad,
   NOT_CONFIRMED,
   type ReplicationJob,
   type ReplicationRun,
   wantsMaintenance,
 } from "../crds/index.ts";
 import { progressText } from "./age.ts";
-import { concerns, isBad, outOfDate } from "./attention.ts";
+import { outOfDate, problemsIn } from "./attention.ts";
 import { type ClusterView, leaseOfNode, type Safeguard } from "./cluster-view.ts";
 import { type GuestMirrorReport, mirrorReports, type PeerReport, peerReports, whyHeld } from "./mirror-reports.ts";
 
@@ -156,14 +157,9 @@ export function statusReport(view: ClusterView, safeguards: readonly Safeguard[]
     replicationJobs: jobReports(view),
     peers: peerReports(safeguards),
     mirrors,
-    problems: concerns(view, safeguards).map(({ kind, name, condition: { type, status, reason, message } }) => ({
-      kind,
-      name,
-      type,
-      status,
-      reason,
-      message,
-    })),
+    problems: problemsIn(view, safeguards).flatMap(({ kind, name, conditions }) =>
+      conditions.map(({ type, status, reason, message }) => ({ kind, name, type, status, reason, message })),
+    ),
   };
 }
 

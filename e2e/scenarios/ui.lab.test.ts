@@ -1,7 +1,9 @@
 /** The page, the dashboard and `check`, on real hosts and through a failover. Screenshots go to build/ui. The steps go on after a failure. */
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { after, afterEach, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
@@ -33,6 +35,15 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
       reject: false,
       all: true,
     });
+
+  const notified = [];
+  /** The controllers use their host's network. Its loopback port leads to the receiver's socket in the shared folder. */
+  const forwardToReceiver = (host) =>
+    host.run("systemd-run", [
+      "socat",
+      "TCP-LISTEN:9099,bind=127.0.0.1,fork,reuseaddr",
+      "UNIX-CONNECT:/srv/shared/hook",
+    ]);
 
   async function act(label, choice?) {
     await page.locator("main button", { hasText: label }).first().click();
@@ -130,6 +141,21 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     await act("Back up");
     await sees(/^Backups.*vault.*Completed/, ".kept");
     await shoot("guest");
+  });
+
+  it("notify test reaches a receiver on loopback", async () => {
+    const server = createServer(async (request, response) => {
+      notified.push(...(await text(request)).split("\n"));
+      response.end();
+    });
+    undo.use(server.listen(join(lab.shared, "hook")));
+    for (const host of lab.hosts) await forwardToReceiver(host);
+    await installed.kubectl(["create", "secret", "generic", "ops", "--from-literal=url=http://127.0.0.1:9099/lab"]);
+    const receivers = [{ name: "ops", format: "Ntfy", secretName: "ops" }];
+    await installed.patch("cluster", "lab", { notifications: { receivers } });
+    await until("a delivery", async () =>
+      /ops: delivered/.test(await installed.plugin("notify", "test").catch(String)),
+    );
   });
 
   it("shows a host that is cut off, and then the failover with its proof", async () => {
@@ -232,5 +258,29 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
       await installed.kubectl(["get", "quorate,events.events.k8s.io", "-o", "json"]),
     );
     await sees("3 of 3 votes", ".tiles");
+  });
+
+  it("the fence, a failed backup and a full pool give one message and one resolution each", async () => {
+    const n1 = lab.host("n1");
+    await forwardToReceiver(n1);
+    const problems = ["Host was fenced: n1", "Scheduled backup fails: often", "Storage has failed: n1"];
+    const states = (problem) =>
+      notified.filter((line) => line.endsWith(`] ${problem}`)).map((line) => line.startsWith("[Resolved]"));
+    const [store, away] = [join(lab.shared, "backups"), join(lab.shared, "away")];
+    renameSync(store, away);
+    const used = Number(await n1.output("zfs", ["get", "-Hpo", "value", "used", "tank/guests"]));
+    await n1.run("zfs", ["set", `quota=${used + 2 ** 20}`, "tank/guests"]);
+    await until("the messages", () => problems.every((each) => states(each).length > 0), BOOT_MS);
+    const record = async () => (await installed.cluster()).status.notifications.problems;
+    await until("their record", async () =>
+      (await record()).every((each) => each.endTime || each.announcedTo.length > 0),
+    );
+    const pods = ["pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component=controllers"];
+    await lab.kubectl(["delete", ...pods, "--grace-period=1"]);
+    renameSync(away, store);
+    await n1.run("zfs", ["set", "quota=none", "tank/guests"]);
+    await installed.plugin("backup", "list", "--refresh");
+    await until("the resolutions", () => problems.every((each) => states(each).includes(true)), BOOT_MS);
+    for (const each of problems) assert.deepEqual(states(each), [false, true], each);
   });
 });

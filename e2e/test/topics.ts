@@ -255,6 +255,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   endurance: { about: "replication under random faults (QUORATE_MINUTES=12)", only: labs("endurance") },
   ui: { about: "the web page, the dashboard and `check`, through a failover", only: labs("ui") },
+  notifications: {
+    about: "webhooks through a change of leader, and the rights on their Secrets",
+    only: ["controllers/notifications/notifications.api.test.ts"],
+  },
   pages: { about: "the commands of the manual, typed on a lab", only: labs("pages") },
 };
 

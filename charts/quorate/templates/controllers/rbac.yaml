@@ -96,13 +96,14 @@ rules:
     verbs: [get]
   # Lets agents read the Secrets and ConfigMaps that guests name. The controllers cannot read those, so they need escalate and bind. Policy
   # quorate-cloud-init-role says what this Role may grant, to whom, and where. Server-side apply creates it by name.
+  # The Role quorate-notifications lets them read the Secrets that a Cluster names; policy quorate-notifications-role allows no others.
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [roles]
-    resourceNames: [quorate-cloud-init]
+    resourceNames: [quorate-cloud-init, quorate-notifications]
     verbs: [get, create, patch, delete, escalate, bind]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings]
-    resourceNames: [quorate-cloud-init]
+    resourceNames: [quorate-cloud-init, quorate-notifications]
     verbs: [get, create, patch, delete]
   # Certificates of agents: approved and signed for the node the requesting token is bound to.
   - apiGroups: [certificates.k8s.io]

@@ -1,0 +1,104 @@
+import { CLUSTER_UID, CLUSTERS, type Cluster, type Finding, MANAGERS, theCluster } from "../../crds/index.ts";
+import { applyStatus, identityOf, type KubeApi, rfc3339, SECRETS } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
+import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
+import { type AccessController, accessController } from "../read-access.ts";
+import { type Controller, NOTHING, type Snapshot, type Work } from "../runtime/index.ts";
+import { send } from "./send.ts";
+import { afterDeliveries, type Delivery, type State, step } from "./step.ts";
+import { viewOf } from "./view.ts";
+
+const CONDITION = "NotificationsDelivered";
+/** The caches are polled, so that a cluster without notifications costs nothing when its objects change. */
+const POLL_MS = 2_000;
+
+interface Facts {
+  /** Of each delivery that is due, why it failed. */
+  readonly errors: readonly (string | undefined)[];
+}
+
+type Api = Pick<KubeApi, "get">;
+
+/** A slow receiver holds up only the queue of this controller. @param parts.signal ends with the leadership */
+export function notificationsController(parts: {
+  readonly client: Api;
+  readonly signal: AbortSignal;
+}): Controller<State, Facts> {
+  const deliver = async (namespace: string, { secretName, payload }: Delivery) => {
+    try {
+      const secret = await parts.client.get(SECRETS, { namespace, name: secretName });
+      if (secret === undefined) return `there is no Secret "${secretName}"; create it`;
+      return await send(secret.data ?? {}, payload, parts.signal);
+    } catch (error) {
+      return `Secret "${secretName}" cannot be read (${classify(error).reason}); see the log of the controllers`;
+    }
+  };
+  return {
+    name: "notifications",
+    retryWithinMs: POLL_MS,
+    reads: { clusters: fingerprint },
+    gather: {
+      errors: (snapshot, now, _known, memory) => {
+        const cluster = clusterOf(snapshot);
+        const due = cluster === undefined ? [] : step(memory, viewOf(cluster, snapshot, now.wallMs), now).deliveries;
+        return Promise.all(due.map((each) => deliver(snapshot.namespace, each)));
+      },
+    },
+    plan: (snapshot, memory, now, { errors }) => {
+      const cluster = clusterOf(snapshot);
+      if (cluster === undefined) return { work: NOTHING };
+      if (cluster.spec.notifications === undefined) return { work: statusWrite(cluster, undefined, now.wallMs) };
+      const { state, deliveries } = step(memory, viewOf(cluster, snapshot, now.wallMs), now);
+      if (deliveries.length > 0 && errors === undefined) return { needs: ["errors"] };
+      const next = afterDeliveries(state, cluster, deliveries, errors ?? [], now);
+      return { work: statusWrite(cluster, next, now.wallMs), memory: next, lookAgainMs: POLL_MS };
+    },
+  };
+}
+
+/** Lets the controllers read the Secrets that the Cluster names for notifications, and no others. */
+export function notificationAccessController(parts: {
+  readonly client: Api;
+  readonly releaseNamespace: string;
+}): AccessController {
+  return accessController(parts.client, {
+    name: "notification-access",
+    roleName: MANAGERS.notifications,
+    reads: { clusters: fingerprint },
+    grant: (snapshot) => {
+      const { receivers = [], heartbeat } = clusterOf(snapshot)?.spec.notifications ?? {};
+      return {
+        secrets: [...receivers, heartbeat].flatMap((each) => each?.secretName ?? []),
+        subjects: [{ kind: "ServiceAccount", name: "quorate-controllers", namespace: parts.releaseNamespace }],
+      };
+    },
+  });
+}
+
+/** Empty without notifications. The status counts, so that a new leader cleans up after their removal. */
+function fingerprint(cluster: Cluster | undefined): string {
+  const { metadata, spec, status } = cluster ?? {};
+  return spec?.notifications || status?.notifications ? JSON.stringify([metadata?.uid, spec?.notifications]) : "";
+}
+
+/** A Cluster that the hosts do not follow yet reports that, too. */
+function clusterOf({ clusters, config }: Snapshot): Cluster | undefined {
+  return theCluster(clusters, config?.data?.[CLUSTER_UID]) ?? theCluster(clusters, undefined);
+}
+
+function statusWrite(cluster: Cluster, state: State | undefined, wallMs: number): Work {
+  const { metadata, status } = cluster;
+  const wanted: NonNullable<Cluster["status"]> = {};
+  if (state !== undefined) {
+    const { problems, failures, lastTest } = state;
+    const message = failures.map(({ name, message }) => `${name}: ${message}`).join("; ");
+    const finding: Finding =
+      failures.length === 0
+        ? { type: CONDITION, status: "True", reason: "NoFailures", message: "no receiver fails" }
+        : { type: CONDITION, status: "False", reason: "DeliveryFailed", message };
+    wanted.notifications = { problems: [...problems], failures: [...failures], lastTest };
+    wanted.conditions = conditionsOf([finding], status?.conditions, metadata.generation, rfc3339(wallMs));
+  }
+  if (!ownStatusDiffers(status, wanted, ["notifications"], [CONDITION])) return NOTHING;
+  return applyStatus(CLUSTERS, { metadata: identityOf(cluster), status: wanted }, MANAGERS.notifications);
+}

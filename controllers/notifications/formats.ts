@@ -1,0 +1,101 @@
+/** The request that each format has for a group of changes. Pure. */
+import { createHash } from "node:crypto";
+import type { Cluster, NotificationReceiver, NotifiedProblem } from "../../crds/index.ts";
+import type { Change } from "./record.ts";
+
+export interface Payload {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+/** ntfy turns a message of more than 4,096 bytes into an attachment, and Slack splits one at 4,000 characters. */
+const TEXT_BYTES = 3_800;
+const JSON_TYPE = { "content-type": "application/json" };
+const NTFY_PRIORITY = { Info: 2, Warning: 3, Critical: 5 };
+
+/** The first changes that fit into one message. */
+export function fitting(changes: readonly Change[]): readonly Change[] {
+  const tooMany = changes.findIndex((_, index) => Buffer.byteLength(textOf(changes.slice(0, index + 1))) > TEXT_BYTES);
+  return tooMany < 0 ? changes : changes.slice(0, Math.max(1, tooMany));
+}
+
+/** @param open what the receiver was told before, and is not resolved by these changes */
+export function payloadOf(
+  { metadata }: Cluster,
+  receiver: NotificationReceiver,
+  changes: readonly Change[],
+  open: readonly NotifiedProblem[],
+): Payload {
+  const { name: cluster, namespace = "" } = metadata;
+  const firing = changes.filter(({ status }) => status === "firing");
+  const counts = Object.entries({ new: firing.length, resolved: changes.length - firing.length });
+  // Only names of objects and numbers, which are safe in a header.
+  const title = `Quorate ${namespace}/${cluster}: ${counts.flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : [])).join(", ")}`;
+  switch (receiver.format) {
+    case "Slack": {
+      const text = `${title}\n\n${textOf(changes)}`
+        .replaceAll("&", "&amp;")
+        .replaceAll("<", "&lt;")
+        .replaceAll(">", "&gt;");
+      return { headers: JSON_TYPE, body: JSON.stringify({ text, mrkdwn: false, unfurl_links: false }) };
+    }
+    case "Ntfy": {
+      const priority = Math.max(2, ...firing.map(({ problem }) => NTFY_PRIORITY[problem.severity]));
+      const tags = firing.length > 0 ? "warning" : "white_check_mark";
+      const headers = {
+        "content-type": "text/plain; charset=utf-8",
+        "x-title": title,
+        "x-priority": `${priority}`,
+        "x-tags": tags,
+      };
+      return { headers, body: textOf(changes) };
+    }
+    case "Alertmanager": {
+      // Its receivers take a message for the whole state of the group, so it also lists what still fires.
+      const all = [...changes, ...open.map((problem): Change => ({ problem, status: "firing" }))];
+      const groupLabels = { cluster, namespace };
+      const alerts = all.map((change) => alertOf(change, groupLabels));
+      const body = {
+        version: "4",
+        groupKey: `{}:{cluster="${cluster}", namespace="${namespace}"}`,
+        truncatedAlerts: 0,
+        status: all.some(({ status }) => status === "firing") ? "firing" : "resolved",
+        receiver: receiver.name,
+        groupLabels,
+        commonLabels: common(alerts.map(({ labels }) => labels)),
+        commonAnnotations: common(alerts.map(({ annotations }) => annotations)),
+        externalURL: "",
+        alerts,
+      };
+      return { headers: JSON_TYPE, body: JSON.stringify(body) };
+    }
+  }
+}
+
+function alertOf({ problem, status }: Change, group: Readonly<Record<string, string>>) {
+  const { key, type, name, severity, title, cause, remedy, startTime, endTime } = problem;
+  return {
+    status,
+    labels: { alertname: `Quorate${type.replace(" ", "")}`, severity: severity.toLowerCase(), name, ...group },
+    annotations: { summary: `${title}: ${name}`, description: cause, remedy },
+    startsAt: startTime,
+    endsAt: status === "resolved" ? endTime : "0001-01-01T00:00:00Z",
+    generatorURL: "",
+    fingerprint: createHash("sha256").update(`${group.namespace}/${key}`).digest("hex").slice(0, 16),
+  };
+}
+
+function common(maps: readonly Readonly<Record<string, string>>[]): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(maps[0] ?? {}).filter(([key, value]) => maps.every((each) => each[key] === value)),
+  );
+}
+
+function textOf(changes: readonly Change[]): string {
+  const paragraphs = changes.map(({ status, problem: { severity, title, name, cause, remedy } }) =>
+    status === "resolved"
+      ? `[Resolved] ${title}: ${name}`
+      : `[${severity}] ${title}: ${name}\n${cause.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]+/gu, " ")}\n${remedy}`,
+  );
+  return paragraphs.join("\n\n");
+}

@@ -1,0 +1,54 @@
+/** One request to a receiver. Errors are built from codes alone: those of Node and of servers may quote the URL. */
+import { request as http } from "node:http";
+import { request as https } from "node:https";
+import type { Payload } from "./formats.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/**
+ * Does not follow redirects, which would take the headers to another server.
+ * @param data of the Secret, in base64
+ * @returns why it failed
+ */
+export async function send(
+  data: Readonly<Record<string, string>>,
+  payload: Payload | undefined,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const text = (key: string) =>
+    Buffer.from(data[key] ?? "", "base64")
+      .toString()
+      .trim();
+  const url = URL.parse(text("url"));
+  if (url === null || !/^https?:$/.test(url.protocol)) return 'the key "url" of its Secret has no http or https URL';
+  const headers = { "user-agent": "quorate", ...payload?.headers } as Record<string, string>;
+  for (const line of text("headers")
+    .split(/\s*\n\s*/)
+    .filter(Boolean)) {
+    const [, name, value = ""] = /^([\w-]+):\s*([ -~]*)$/.exec(line) ?? [];
+    if (name === undefined) return 'each line in the key "headers" of its Secret must be "Name: value", in ASCII';
+    headers[name.toLowerCase()] = value;
+  }
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  const options = {
+    method: payload === undefined ? "GET" : "POST",
+    headers,
+    agent: false,
+    signal: AbortSignal.any([signal, timeout]),
+    ...(text("ca.crt") !== "" && { ca: text("ca.crt") }),
+  };
+  try {
+    const status = await new Promise<number>((resolve, reject) => {
+      const request = (url.protocol === "https:" ? https : http)(url, options, (response) => {
+        resolve(response.statusCode ?? 0);
+        response.destroy();
+      });
+      request.on("error", reject).on("close", reject).end(payload?.body);
+    });
+    if (status >= 200 && status < 300) return undefined;
+    return `it answered HTTP ${status}${status >= 300 && status < 400 ? "; redirects are not followed, so use the final URL" : ""}`;
+  } catch (error) {
+    if (timeout.aborted) return `it did not answer within ${TIMEOUT_MS / 1000} s`;
+    return `the request failed with ${(error as NodeJS.ErrnoException | undefined)?.code ?? "an unknown error"}`;
+  }
+}

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { it } from "node:test";
+import { findIncidents, findProblems } from "../../crds/index.ts";
+import { send } from "./send.ts";
+import { afterDeliveries, step } from "./step.ts";
+
+const TIME = "2026-01-01T00:00:00Z";
+const failing = (name, message = "it is full", type = "StoragesAvailable") =>
+  findProblems(
+    [
+      {
+        kind: "ClusterNode",
+        metadata: { name },
+        status: { conditions: [{ type, status: "False", reason: "Why", message }] },
+      },
+    ],
+    0,
+  );
+
+function world(format, more = {}) {
+  const receivers = [{ name: "ops", format, secretName: "ops", minSeverity: "Warning" }];
+  const cluster = {
+    metadata: { name: "lab", namespace: "lab", uid: "1" },
+    spec: { notifications: { receivers, ...more } },
+    status: {},
+  };
+  let [state, elapsedMs] = [undefined, 0];
+  return {
+    cluster,
+    newLeader() {
+      state = undefined;
+    },
+    /** @returns the payloads that were tried */
+    pass(seconds, problems, error?) {
+      return Array.from({ length: seconds }).flatMap(() => {
+        elapsedMs += 1000;
+        const now = { elapsedMs, wallMs: Date.parse(TIME) + elapsedMs };
+        const { state: next, deliveries } = step(state, { cluster, problems }, now);
+        state = afterDeliveries(
+          next,
+          cluster,
+          deliveries,
+          deliveries.map(() => error),
+          now,
+        );
+        cluster.status.notifications = JSON.parse(JSON.stringify(state));
+        return deliveries.map(({ payload }) => payload);
+      });
+    },
+  };
+}
+const headlines = (payloads) => payloads.map(({ body }) => body.match(/^\[.*/gm).join("|"));
+
+it("groups a burst, ignores a short gap, and repeats nothing under a new leader", () => {
+  const lab = world("Ntfy");
+  const both = [...failing("n1"), ...failing("n2")];
+  assert.deepEqual(lab.pass(2, failing("n1")), []);
+  assert.deepEqual(headlines(lab.pass(30, both)), [
+    "[Critical] Storage has failed: n1|[Critical] Storage has failed: n2",
+  ]);
+  lab.newLeader();
+  assert.deepEqual([...lab.pass(5, []), ...lab.pass(60, both)], []);
+  assert.deepEqual(headlines(lab.pass(60, failing("n1"))), ["[Resolved] Storage has failed: n2"]);
+});
+
+it("sends nothing before a problem's delay, or below minSeverity", () => {
+  const lab = world("Ntfy");
+  const problems = [...failing("n1", "", "AgentReady"), ...failing("n2", "", "Accelerated")];
+  assert.deepEqual(lab.pass(120, problems), []);
+  assert.deepEqual(headlines(lab.pass(4000, problems)), ["[Critical] Agent is silent: n1"]);
+});
+
+it("retries with backoff, and delivers what began and ended while the receiver was down", () => {
+  const lab = world("Ntfy");
+  assert.equal([...lab.pass(20, failing("n1"), "down"), ...lab.pass(600, [], "down")].length, 7);
+  assert.deepEqual(lab.cluster.status.notifications.failures, [{ name: "ops", message: "down" }]);
+  lab.newLeader();
+  assert.deepEqual(headlines(lab.pass(60, [])), [
+    "[Critical] Storage has failed: n1",
+    "[Resolved] Storage has failed: n1",
+  ]);
+  const { problems, failures } = lab.cluster.status.notifications;
+  assert.deepEqual([problems, failures], [[], []]);
+});
+
+it("reports once a fence that ended while nobody led", () => {
+  const lab = world("Ntfy");
+  const node = { metadata: { name: "n1" }, status: { state: "Online", fence: { lastFence: { fenceTime: TIME } } } };
+  const over = findIncidents([node], [], Date.parse(TIME));
+  assert.deepEqual(headlines(lab.pass(60, over)), ["[Warning] Host was fenced: n1", "[Resolved] Host was fenced: n1"]);
+  lab.newLeader();
+  assert.deepEqual(lab.pass(60, over), []);
+});
+
+it("bounds the record and each message", () => {
+  const lab = world("Ntfy");
+  const many = Array.from({ length: 500 }, (_, index) => failing(`n${index}`, "ü".repeat(4000))).flat();
+  const sent = lab.pass(60, many);
+  assert.ok(sent.every(({ body }) => Buffer.byteLength(body) <= 4096));
+  assert.equal(headlines(sent).join("|").split("|").length, 11);
+  assert.match(sent.at(-1).body, /490 more: n10, n11/);
+  for (let round = 0; round < 12; round++)
+    lab.pass(12, Array.from({ length: 10 }, (_, index) => failing(`r${round}-${index}`)).flat(), "down");
+  assert.equal(lab.cluster.status.notifications.problems.length, 100);
+});
+
+it("keeps users' text out of Slack's markup and ntfy's headers", () => {
+  const problems = failing("n1", "<!channel> & *x*\r\nX-Click: y");
+  const slack = JSON.parse(world("Slack").pass(9, problems)[0].body);
+  assert.match(slack.text, /\n&lt;!channel&gt; &amp; \*x\* X-Click: y\n/);
+  assert.equal(slack.mrkdwn, false);
+  const { headers } = world("Ntfy").pass(9, problems)[0];
+  assert.deepEqual([headers["x-title"], headers["x-priority"]], ["Quorate lab/lab: 1 new", "5"]);
+});
+
+it("keeps Alertmanager's group firing until its last alert is resolved", () => {
+  const lab = world("Alertmanager");
+  const sent = [
+    ...lab.pass(30, [...failing("n1"), ...failing("n2")]),
+    ...lab.pass(30, failing("n2")),
+    ...lab.pass(30, []),
+  ].map(({ body }) => JSON.parse(body));
+  assert.deepEqual(
+    sent.map(({ status, alerts }) => `${status}: ${alerts.map((each) => each.status)}`),
+    ["firing: firing,firing", "firing: resolved,firing", "resolved: resolved"],
+  );
+  assert.equal(
+    Object.keys(sent[0]).join(),
+    "version,groupKey,truncatedAlerts,status,receiver,groupLabels,commonLabels,commonAnnotations,externalURL,alerts",
+  );
+  assert.equal(sent[0].alerts[0].fingerprint, sent[1].alerts[0].fingerprint);
+});
+
+it("sends heartbeats only while the cluster is quorate", () => {
+  const lab = world("Ntfy", { heartbeat: { secretName: "beat", intervalSeconds: 60 } });
+  assert.equal(lab.pass(100, []).length, 0);
+  lab.cluster.status.quorum = { quorate: true };
+  assert.equal(lab.pass(180, []).length, 3);
+});
+
+it("follows no redirect, and quotes nothing of the Secret in an error", async () => {
+  const seen = [];
+  const server = createServer((request, response) => {
+    seen.push(`${request.method} ${request.url} ${request.headers.authorization}`);
+    if (request.url === "/cut") request.socket.destroy();
+    else response.writeHead(request.url === "/moved" ? 307 : 200, { location: "/hush" }).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const base = `http://127.0.0.1:${server.address().port}`;
+  const to = (url, headers = "Authorization: Bearer hush\n") =>
+    send({ url: btoa(url), headers: btoa(headers) }, undefined, new AbortController().signal);
+  try {
+    assert.equal(await to(`${base}/ok\n`), undefined);
+    assert.match(await to(`${base}/moved`), /^it answered HTTP 307; redirects/);
+    assert.equal(await to(`${base}/cut`), "the request failed with ECONNRESET");
+    assert.equal(await to("hush"), 'the key "url" of its Secret has no http or https URL');
+    assert.match(
+      await to(base, "hush"),
+      /^each line in the key "headers" of its Secret must be "Name: value", in ASCII$/,
+    );
+    assert.deepEqual(
+      seen,
+      ["ok", "moved", "cut"].map((path) => `GET /${path} Bearer hush`),
+    );
+  } finally {
+    server.close();
+  }
+});

@@ -1,0 +1,45 @@
+/** What the step needs of a namespace. Pure. */
+import {
+  type Cluster,
+  findIncidents,
+  findProblems,
+  type Problem,
+  type Subject,
+  wantsMaintenance,
+} from "../../crds/index.ts";
+import type { Snapshot } from "../runtime/index.ts";
+
+export interface View {
+  readonly cluster: Cluster;
+  readonly problems: readonly Problem[];
+}
+
+const KINDS = [
+  "nodes",
+  "guests",
+  "resources",
+  "groups",
+  "rules",
+  "jobs",
+  "replicationPolicies",
+  "backupStores",
+  "backupPolicies",
+  "snapshotPolicies",
+  "failoverTests",
+  "peers",
+  "mirrors",
+  "guestMirrors",
+] as const;
+
+export function viewOf(cluster: Cluster, snapshot: Snapshot, wallMs: number): View {
+  const incidents = findIncidents(snapshot.nodes, snapshot.resources, wallMs);
+  // The absence of these hosts is reported already, or planned.
+  const absent = new Set([
+    ...incidents.filter(({ type, isOver }) => type === "ClusterNode Fenced" && !isOver).map(({ name }) => name),
+    ...snapshot.nodes.filter(wantsMaintenance).map(({ metadata }) => metadata.name),
+  ]);
+  const problems = findProblems([cluster, ...KINDS.flatMap<Subject>((kind) => snapshot[kind])], wallMs).map((each) =>
+    each.type === "ClusterNode Member" && absent.has(each.name) ? { ...each, isSymptom: true } : each,
+  );
+  return { cluster, problems: [...incidents, ...problems] };
+}

@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { it } from "node:test";
+import { load } from "js-yaml";
+import { findIncidents, findProblems } from "./problems.ts";
+
+const TIME = "2026-01-01T00:00:00Z";
+const NOW = Date.parse(TIME);
+const object = (kind, status) => ({ kind, metadata: { name: "x" }, spec: { state: "Started" }, status });
+const having = (kind, ...conditions) =>
+  findProblems(
+    [
+      object(kind, {
+        conditions: conditions
+          .map((each) => each.split(" "))
+          .map(([type, status = "False", reason = "Why"]) => ({ type, status, reason, message: "" })),
+      }),
+    ],
+    NOW,
+  );
+const fenced = (status, nowMs = NOW) =>
+  findIncidents([object("ClusterNode", { fence: { lastFence: { fenceTime: TIME } }, ...status })], [], nowMs);
+
+/** For each alert, the problems of an object that makes it fire, or why there are none. */
+const ALERTS = {
+  NoLeader: "the heartbeat stops",
+  ControllersDown: "the heartbeat stops",
+  ViewStale: "only the process's metrics show it",
+  ReconcileHangs: "only the process's metrics show it",
+  RecoveryPointExpires: "the controllers do not read RecoveryPoints",
+  AgentDown: having("ClusterNode", "AgentReady"),
+  NodeFenced: fenced({ state: "Unknown" }),
+  FenceDeviceFails: having("ClusterNode", "FencingWorks"),
+  NotQuorate: having("Cluster", "Quorate"),
+  LinkDown: having("ClusterNode", "LinksHealthy"),
+  RecoveryWaits: having("HAResource", "Ready False Recovery", "Fresh"),
+  GuestError: having("HAResource", "Error True"),
+  GuestNotReady: having("Guest", "Ready"),
+  GuestUnresponsive: having("Guest", "Ready False Unresponsive"),
+  NoFreshCopy: having("HAResource", "Fresh"),
+  ReplicaLate: having("ReplicationJob", "Fresh"),
+  ReplicationStale: having("ReplicationPolicy", "Fresh"),
+  ReplicationFails: having("ReplicationJob", "Failed True"),
+  StorageFailed: having("ClusterNode", "StoragesAvailable"),
+  FailoverTestFails: having("FailoverTest", "Ready"),
+  FailoverTestStale: having("FailoverTest", "Fresh"),
+  BackupOverdue: having("BackupPolicy", "Fresh"),
+  BackupStoreFails: having("BackupStore", "Verified"),
+  BackupVerificationOverdue: findProblems([object("BackupStore", { nextVerificationTime: TIME })], NOW + 86_401_000),
+  GuestsWithoutBackup: having("BackupStore", "GuestsCovered"),
+  PeerUnreachable: having("ClusterPeer", "Ready"),
+  MirrorLate: having("GuestMirror", "Fresh False Stale"),
+  MirrorStartHeld: having("GuestMirror", "Ready False WaitsForPeer"),
+  MirrorConflict: having("GuestMirror", "Ready False BothPrimary"),
+};
+
+it("each alert of the chart has a problem that is at least as severe and as early, or a stated exception", () => {
+  const rules = load(
+    readFileSync(`${import.meta.dirname}/../../charts/quorate/files/alerts.yaml`, "utf8"),
+  ).groups.flatMap(({ rules }) => rules);
+  assert.deepEqual(rules.map(({ alert }) => alert.replace("Quorate", "")).sort(), Object.keys(ALERTS).sort());
+  const rank = (severity) => ["info", "warning", "critical"].indexOf(severity.toLowerCase());
+  for (const { alert, labels, for: lasts = "0s" } of rules) {
+    const problems = ALERTS[alert.replace("Quorate", "")];
+    if (typeof problems === "string") continue;
+    assert.ok(rank(problems[0].severity) >= rank(labels.severity), alert);
+    assert.ok(problems[0].delaySeconds <= Number.parseInt(lasts, 10) * { s: 1, m: 60, h: 3600 }[lasts.at(-1)], alert);
+  }
+});
+
+it("a fence lasts until its host is back, and a later loss does not revive it", () => {
+  assert.equal(fenced({ state: "Unknown", lastTransitionTime: TIME }, NOW + 1e9)[0].isOver, false);
+  assert.equal(fenced({ state: "Online" })[0].isOver, true);
+  assert.deepEqual(fenced({ state: "Unknown", lastTransitionTime: "2026-01-02T00:00:00Z" }, NOW + 1e9), []);
+});

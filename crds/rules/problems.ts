@@ -1,0 +1,203 @@
+/** What counts as a problem, for `kubectl quorate status`, the web page and notifications. Pure. */
+import { type Finding, findCondition } from "../conditions.ts";
+import type { BackupStore, ClusterNode, Condition, GuestMirror, HAResource, Severity } from "../types.ts";
+import { ADVICE, type Advice } from "./problem-advice.ts";
+
+export interface Problem {
+  /** The same for as long as the problem lasts. */
+  readonly key: string;
+  /** Its entry in the table of advice, such as `ClusterNode Member`. */
+  readonly type: string;
+  readonly severity: Severity;
+  readonly delaySeconds: number;
+  readonly kind: string;
+  readonly name: string;
+  readonly title: string;
+  readonly cause: string;
+  readonly remedy: string;
+  /** The arguments of a kubectl command that shows more. */
+  readonly command: string;
+  readonly conditions: readonly Finding[];
+  /** Another problem explains it. */
+  readonly isSymptom?: boolean;
+  /** A recent fence or failover that has ended. */
+  readonly isOver?: boolean;
+}
+
+export interface Subject {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly status?: { readonly conditions?: readonly Condition[] };
+}
+
+/** True is bad. */
+const BAD_WHEN_TRUE = new Set([
+  "Failed",
+  "Error",
+  "QuorumOverridden",
+  "AddressDrift",
+  "StoreWentBack",
+  "StorageInUse",
+  "Diverged",
+]);
+/** Either value is normal. */
+const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
+const SAFEGUARDS = new Set(["BackupStore", "BackupPolicy", "SnapshotPolicy", "FailoverTest"]);
+/** Reasons that have advice of their own, whichever condition has them. */
+const BY_REASON: Readonly<Record<string, string>> = {
+  "HAResource Fence": "Recovery",
+  "HAResource Recovery": "Recovery",
+  "Guest Unresponsive": "Unresponsive",
+  "GuestMirror Diverged": "Diverged",
+  "GuestMirror BothPrimary": "BothPrimary",
+  "GuestMirror WaitsForPeer": "WaitsForPeer",
+  "GuestMirror Stale": "Stale",
+};
+const DAY_MS = 86_400_000;
+/** A new leader still reports a fence or failover that ended within this time. */
+const RECENT_MS = 3_600_000;
+
+/** The problems that the conditions of a cluster's objects show, in the order of the objects. */
+export function findProblems(objects: readonly Subject[], nowMs: number): Problem[] {
+  const found = objects.flatMap((object) => {
+    const { kind, metadata } = object;
+    if (kind === "Mirror" && hasUnreadyGuest(metadata.name, objects)) return [];
+    const byType = Map.groupBy(badConditions(object, nowMs), (condition) => typeOf(kind, condition));
+    return [...byType].map(([type, conditions]) => {
+      const cause = [...new Set(conditions.map(({ message, reason }) => message || reason))].join("; ");
+      return problem(type, metadata.name, cause, conditions);
+    });
+  });
+  const isSymptom = symptomsAmong(found);
+  return found.map((each) => ({ ...each, isSymptom: isSymptom(each) }));
+}
+
+/** Fences and failovers that last, or were recent. No condition shows them. */
+export function findIncidents(
+  nodes: readonly ClusterNode[],
+  resources: readonly HAResource[],
+  nowMs: number,
+): Problem[] {
+  const incident = (type: string, name: string, time: string, cause: string, isOver: boolean): Problem[] =>
+    isOver && !(nowMs - Date.parse(time) < RECENT_MS)
+      ? []
+      : [{ ...problem(type, name, cause, []), key: `${type}/${name}/${time}`, isOver }];
+  const fences = nodes.flatMap(({ metadata: { name }, status = {} }) => {
+    const { fenceTime, reason = "it was lost", by = "unknown" } = status.fence?.lastFence ?? {};
+    if (fenceTime === undefined) return [];
+    // A later change of the state is a return, or another loss after one.
+    const isAway = status.state === "Fence" || status.state === "Unknown";
+    const isOver = !isAway || Date.parse(status.lastTransitionTime ?? "") > Date.parse(fenceTime) + 60_000;
+    return incident("ClusterNode Fenced", name, fenceTime, `${reason} (at ${fenceTime}, proof: ${by})`, isOver);
+  });
+  const moved = resources.flatMap(({ metadata: { name }, spec, status }) => {
+    const { sourceNodeName: from, targetNodeName: to, ageOfDataSeconds: age, ...times } = status?.lastFailover ?? {};
+    if (from === undefined) return [];
+    const text = `${name} to ${to}${age ? ` from a copy ${age} s old` : ""}`;
+    const isOver = times.startTime !== undefined || spec.state !== "Started";
+    return { from, time: times.fenceTime ?? times.cutTime ?? "", text, isOver };
+  });
+  const failovers = [...Map.groupBy(moved, ({ from, time }) => `${from} ${time}`).values()].flatMap((guests) => {
+    const { from = "", time = "" } = guests[0] ?? {};
+    const cause = guests.map(({ text }) => text).join(", ");
+    return incident(
+      "ClusterNode Failover",
+      from,
+      time,
+      cause,
+      guests.every(({ isOver }) => isOver),
+    );
+  });
+  return [...fences, ...failovers];
+}
+
+/** The place of a type among the others, the worst first. */
+export function rankOfProblem(type: string): number {
+  return Object.keys(ADVICE).indexOf(type in ADVICE ? type : "HAResource");
+}
+
+/** Whether a condition says that something is wrong or not known. */
+export function isBad({ type, status }: Pick<Condition, "type" | "status">): boolean {
+  if (NEUTRAL.has(type)) return false;
+  return BAD_WHEN_TRUE.has(type) ? status !== "False" : status !== "True";
+}
+
+/** Conditions that are no problem. A guest may be stopped on purpose, as its HAResource shows. A job to the guest's own node has nothing to do. */
+function isNormal(kind: string, { type, status, reason }: Condition): boolean {
+  // What has not run yet has not failed.
+  if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
+  // The jobs of a policy show its other problems.
+  if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
+  // TopologySound and Fresh say its other reasons.
+  if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
+  return (kind === "Guest" && reason === "Stopped") || (kind === "ReplicationJob" && reason === "TargetIsSource");
+}
+
+function problem(type: string, name: string, cause: string, conditions: readonly Finding[]): Problem {
+  const [kind = ""] = type.split(" ");
+  const general: Advice = [
+    "Warning",
+    300,
+    `${kind}: ${conditions[0]?.reason}`,
+    "Follow the message. The object's conditions and events say more.",
+  ];
+  const [severity, delaySeconds, title, remedy, template] = ADVICE[type] ?? general;
+  const command = (template ?? `describe ${kind.toLowerCase()}.quorate.dev {}`).replace("{}", name);
+  return {
+    key: `${type}/${name}`,
+    type,
+    severity,
+    delaySeconds,
+    kind,
+    name,
+    title,
+    cause,
+    remedy,
+    command,
+    conditions,
+  };
+}
+
+function typeOf(kind: string, { type, reason }: Finding): string {
+  const aspect = BY_REASON[`${kind} ${reason}`] ?? type;
+  return `${kind} ${aspect}` in ADVICE || !(kind in ADVICE) ? `${kind} ${aspect}` : kind;
+}
+
+/** A summary `Ready` counts only where no other condition gives the cause. */
+function badConditions(object: Subject, nowMs: number): Finding[] {
+  const { kind, status } = object;
+  const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
+  // Ready of a GuestMirror has causes of its own, which matter more than the age of its copy.
+  const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
+  const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
+  const shown = causes.length > 0 ? causes : bad;
+  const due = kind === "BackupStore" ? (object as BackupStore).status?.nextVerificationTime : undefined;
+  if (!(nowMs - Date.parse(due ?? "") > DAY_MS)) return shown;
+  return [
+    ...shown,
+    { type: "VerificationOverdue", status: "True", reason: "Overdue", message: `it was due at ${due}` },
+  ];
+}
+
+/** Then the Mirror only repeats what its GuestMirrors report. */
+function hasUnreadyGuest(mirror: string, objects: readonly Subject[]): boolean {
+  return objects.some(
+    (each) =>
+      each.kind === "GuestMirror" &&
+      (each as GuestMirror).status?.mirrorName === mirror &&
+      findCondition(each, "Ready")?.status !== "True",
+  );
+}
+
+/** A lost host has a silent agent and unknown links. The summaries of the Cluster and of HA repeat other problems. */
+function symptomsAmong(all: readonly Problem[]): (problem: Problem) => boolean {
+  const namesOf = (test: (problem: Problem) => boolean) => new Set(all.filter(test).map(({ name }) => name));
+  const gone = namesOf(({ type }) => type === "ClusterNode Member");
+  const unready = namesOf(({ kind }) => kind === "Guest");
+  const hasHostProblem = all.some(({ kind }) => kind === "ClusterNode");
+  return ({ type, name, conditions }) => {
+    if (type === "ClusterNode AgentReady" || type === "ClusterNode LinksHealthy") return gone.has(name);
+    if (type === "Cluster Ready") return hasHostProblem;
+    return type === "HAResource" && conditions[0]?.type === "Ready" && unready.has(name);
+  };
+}
