@@ -1,4 +1,5 @@
 /** One of two clusters: its API server, controllers and hosts. */
+
 import { CLUSTER_PEERS, CLUSTERS, GUEST_MIRRORS, type GuestMirror } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { admit } from "../admission.ts";
@@ -7,7 +8,7 @@ import { AUTHKEY, beginCluster, CLUSTER, NAMESPACE, RELEASE } from "../cluster-o
 import { ControllersPod } from "../controllers-pod.ts";
 import { Corosync } from "../corosync.ts";
 import type { Disks } from "../disks/disks.ts";
-import { STORAGES } from "../disks/objects.ts";
+import { STORAGES, withDefaults } from "../disks/objects.ts";
 import { STORAGE } from "../disks/pool.ts";
 import type { Guests } from "../guests.ts";
 import { FenceDevices } from "../host/fence-device.ts";
@@ -53,6 +54,7 @@ export class Site {
     this.api = new MemoryApi(new Process(time, 0), {
       random: () => random.between(0, 1),
       admit: (write) => admit(this.api, write),
+      withDefaults,
       onWrite: (write) => shared.onWrite(this, write),
       uidPrefix: name,
     });
