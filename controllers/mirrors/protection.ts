@@ -76,7 +76,7 @@ export function jobWrites(
     };
     if (site.jobs.some((job) => job.metadata.name === metadata.name)) return [];
     const job = (settings: MirroredJob) => {
-      const spec = { transfer: {}, ...settings, guestName, targetNodeName } as ReplicationJob["spec"];
+      const spec = { ...settings, guestName, targetNodeName } as ReplicationJob["spec"];
       return create(REPLICATION_JOBS, { metadata, spec }, MANAGERS.mirrors);
     };
     // Only the API server can judge what the peer has sent.
