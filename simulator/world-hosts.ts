@@ -1,12 +1,21 @@
 /** Connects a host to its world: what happens there when it is reset, shuts down, or reloads corosync. */
 import { NAMESPACE } from "./cluster-objects.ts";
+import type { DataRules } from "./disks/data-rules.ts";
 import { type NodeParts, SimulatedNode } from "./host/node.ts";
 import { confOn } from "./host/simulated-host.ts";
+import type { Invariants } from "./invariants.ts";
+import type { Recorder } from "./recorder.ts";
 import { recordingLog } from "./recording-log.ts";
-import type { World } from "./world.ts";
+import type { Stage } from "./stage.ts";
 
 const POWER_OFF_MS = 1_000;
 const REBOOT_MS = 10_000;
+
+interface World extends Stage, Pick<NodeParts, "ports" | "seams"> {
+  readonly recorder: Recorder;
+  readonly invariants: Invariants;
+  readonly dataRules: DataRules;
+}
 
 interface NodeOptions {
   readonly peers: NodeParts["peers"];
