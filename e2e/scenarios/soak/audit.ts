@@ -64,8 +64,9 @@ async function leaksOn(host: LabHost, guests: readonly Guest[]): Promise<string[
   const data = await lines(
     "zfs list -H -r -t all -o name tank/guests | tail -n +2; btrfs subvolume list /srv/btrfs | cut -d' ' -f9-",
   );
+  // The parent of ZFS receives stays. Anything below it has leaked.
   const expected = new RegExp(
-    `(^|/)((${volumes.join("|")})(/live|(@|/versions/)quorate-\\d+-(?!user)[^/]*)?|.*images?[-/].*)$`,
+    `(^|/)((${volumes.join("|")})(/live|(@|/versions/)quorate-\\d+-(?!user)[^/]*)?|.*images?[-/].*|\\.quorate-recv)$`,
   );
   const crowded = volumes.filter((name) => data.filter((each) => each.includes(`${name}`)).length > MOST_SNAPSHOTS + 1);
   const here = guests.filter(({ status }) => status?.nodeName === host.name).map(({ metadata }) => metadata.name);
