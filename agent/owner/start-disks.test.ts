@@ -194,24 +194,3 @@ it("a failed start is repeated on a zvol that got back the writes before a live 
   assert.equal(disk.incarnation, "8");
   assert.equal(await prepareDisks(guest, options), true);
 });
-
-it("adopted copies of different moments go back to their common snapshot", async () => {
-  using host = new FakeHost();
-  const held = { root: [RUN, RUN.replace("T01", "T02")], data: [RUN] };
-  const stateOf = (id) => {
-    const versions = held[id.volume].map((name, order) => toldVersion(id, { name, id: name, order }));
-    return { id, exists: true, replicaOf: "100-0", versions };
-  };
-  const storage = {
-    shared: false,
-    requireGuest: async () => {},
-    inspect: async (ids) => ids.map(stateOf),
-    replication: { branchOff: async ({ volume }, _, { name }) => (held[volume] = [name]) },
-  };
-  const volumes = Object.keys(held).map((name) => ({ name, storageName: "tank", size: "64Mi" }));
-  const status = { nodeName: "n2", lastNodeName: "n2", vmid: 100, volumes };
-  const options = { clock: systemClock, log: pino({ level: "silent" }), host, node: "n2", namespace: "lab" };
-  const storages = new PlayedStorages(() => storage);
-  await prepareDisks({ metadata: { name: "web1", uid: "u1" }, spec: { volumes }, status }, { ...options, storages });
-  assert.deepEqual(held, { root: [RUN], data: [RUN] });
-});

@@ -16,7 +16,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { type Guests, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
-import { areUnevenCopies, newestCompleteSet, recoverHandover } from "../replication/index.ts";
+import { newestCompleteSet, recoverHandover } from "../replication/index.ts";
 import {
   discardDuplicates,
   type GuestVolume,
@@ -172,14 +172,10 @@ export async function activateAll(
   }
 }
 
-/**
- * The volumes here with which the guest last ran on another node. An adoption may have declared uneven copies the newest.
- * @throws QuorateError as `volumesHere`
- */
+/** The volumes here with which the guest last ran on another node. @throws QuorateError as `volumesHere` */
 async function fromElsewhere(guest: Guest, options: StartDisksOptions): Promise<VolumeState[]> {
   const { node } = options;
-  const here = await volumesHere(guest, options);
-  return areUnevenCopies(here) ? here : here.filter(({ id }) => !isNewestOn(node, guest, id.volume));
+  return (await volumesHere(guest, options)).filter(({ id }) => !isNewestOn(node, guest, id.volume));
 }
 
 /**

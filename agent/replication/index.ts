@@ -3,7 +3,7 @@ export { gridSpanMs, keptUntilNow } from "./grid.ts";
 export { recoverHandover } from "./handover-disks.ts";
 export { FREEZES_FROM_SECONDS, retentionOf } from "./job-runner.ts";
 export { NodeReplication, type NodeReplicationOptions } from "./node-replication.ts";
-export { areUnevenCopies, epochOn, newestCompleteSet } from "./planner.ts";
+export { epochOn, newestCompleteSet } from "./planner.ts";
 export type { ReplicationParts, ReplicationRequest, ReplicationSuccess } from "./request.ts";
 export { replicate } from "./run.ts";
 export { RunDisplay } from "./run-display.ts";

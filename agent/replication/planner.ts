@@ -392,12 +392,6 @@ export function newestCompleteSet(
   return { name: complete.name, createdAt: complete.createdAt, ahead };
 }
 
-/** Copies that an interrupted run has left at different moments. Together they are a state that never existed. */
-export function areUnevenCopies(volumes: readonly VolumeState[]): boolean {
-  const ends = new Set(volumes.map(({ versions }) => versions.at(-1)?.name));
-  return ends.size > 1 && volumes.every(({ replicaOf }) => replicaOf !== undefined);
-}
-
 /** The highest epoch of a mirror that these volumes record; 0 without one. */
 export function epochOn(volumes: readonly VolumeState[]): number {
   return volumes.flatMap(({ versions }) => versions).reduce((most, { stamp }) => Math.max(most, stamp?.epoch ?? 0), 0);

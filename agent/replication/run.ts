@@ -16,7 +16,6 @@ import {
   volumeName,
 } from "../storage/index.ts";
 import {
-  areUnevenCopies,
   type ConflictReason,
   epochOn,
   newestCompleteSet,
@@ -147,11 +146,6 @@ class Run {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const wallMs = this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs }), this.#request];
-    if (areUnevenCopies(disks))
-      throw new QuorateError(
-        "DataMissing",
-        `job ${job}: the copies here are of different moments; start the guest once`,
-      );
     if (mirror === undefined) return stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
       throw new QuorateError("TargetNotReady", `job ${job}: the disks here are not yet those of the guest's last run`);

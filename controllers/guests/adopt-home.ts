@@ -22,7 +22,7 @@ interface Holding {
   readonly isStandby: boolean;
   /** The guest could start from these volumes. */
   readonly isComplete: boolean;
-  /** Its newest volume, or of copies the oldest. Undefined if none records a run. */
+  /** Its newest volume. Undefined if none records a run. */
   readonly newest: FoundDisk | undefined;
 }
 
@@ -68,11 +68,11 @@ function holdingsOf(guest: Guest, disks: readonly On<FoundDisk>[]): Holding[] {
     const used = needed.map(({ name }) => disks.find(({ volume }) => volume === name));
     const ranked = used.some(Boolean) ? used.filter((disk) => disk !== undefined) : disks;
     const isOwn = ranked.some(({ replicaOf }) => replicaOf === undefined);
-    const stamped = ranked.filter(({ run }) => run !== undefined).sort((a, b) => rankOf(b) - rankOf(a));
+    // Copies of different moments would be a state that never existed.
+    const isOneMoment = isOwn || new Set(ranked.map(rankOf)).size === 1;
+    const [newest] = ranked.filter(({ run }) => run !== undefined).sort((a, b) => rankOf(b) - rankOf(a));
     const isStandby = !isOwn && ranked.some(({ vmid, replicaOf }) => replicaOf === `${vmid}-mirror`);
-    // A start takes copies of different moments back to their common snapshot.
-    const newest = stamped.at(isOwn || isStandby ? 0 : -1);
-    return { node, disks, isOwn, isStandby, isComplete: used.every(Boolean), newest };
+    return { node, disks, isOwn, isStandby, isComplete: used.every(Boolean) && isOneMoment, newest };
   });
   const rank = ({ newest }: Holding) => rankOf(newest ?? {});
   // Of equal data, those that were taken over last are the base of further replication.
