@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { stableUid } from "../../crds/index.ts";
 import { expirable, expired } from "./expiry.ts";
 
 const DAY_MS = 86_400_000;
@@ -34,6 +35,16 @@ test("retention leaves alone what is of another guest, policy or release, and ev
 test("a guest that is made again pushes out no backup of the earlier one", () => {
   const earlier = [made("real", 9, { uid: "earlier" }), made("older", 10, { uid: "earlier" })];
   assert.deepEqual(removed([...earlier, made("blank", 1), made("blank too", 2)]), ["blank too"]);
+});
+
+test("an exported guest that begins with empty disks pushes out no backup of the lost ones", () => {
+  const exported = { "quorate.dev/original-uid": "web" };
+  const afterBackup = (annotations) => {
+    const uid = stableUid({ metadata: { uid: "applied", annotations } });
+    return removed([made("real", 9), made("next", 1, { uid })], { guests: new Set([uid]) });
+  };
+  assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "applied" }), ["real"]);
+  assert.deepEqual(afterBackup({ ...exported, "quorate.dev/adopt": "new/applied" }), []);
 });
 
 test("what restic has repaired neither counts nor is removed", () => {

@@ -1,6 +1,7 @@
 /** What controllers, agents and the plugin share about backups. Pure. */
 import { conditionOf, type Finding, findCondition } from "../conditions.ts";
 import type { Backup, BackupStore, Condition, Guest, GuestVolume, Restore } from "../types.ts";
+import { decidedOf } from "./adoption.ts";
 import { newVolumes, volumesOf } from "./guest-disks.ts";
 
 /** "true" on a Backup that is under way, or whose snapshot is the base of the next one, and "false" afterwards. Agents watch only these, and keep only their snapshots. */
@@ -16,6 +17,8 @@ export const ORIGINAL_UID_ANNOTATION = "quorate.dev/original-uid";
 
 /** The uid by which backups know a Cluster or Guest. It survives a recovery from an export. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
+  // The backups of empty disks must not expire those of the lost ones.
+  if (decidedOf({ metadata }) === "BeginAnew") return metadata.uid ?? "";
   const original = metadata.annotations?.[ORIGINAL_UID_ANNOTATION] ?? "";
   // It becomes a tag of restic, and a field of a status.
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");
@@ -46,7 +49,7 @@ export function backedUpVolumes(guest: Guest): GuestVolume[] {
   return volumesOf(guest).filter(({ name, ifMissing }) => !fresh.has(name) && ifMissing !== "CreateEmpty");
 }
 
-/** The only annotation that a backup keeps. Others may be requests, or say what holds for the present disks. */
+/** The only annotation that a backup keeps of every object. Others may be requests, or say what holds for the present disks. */
 export function notesOf({ annotations }: Guest["metadata"]): Record<string, string> {
   return Object.fromEntries(Object.entries(annotations ?? {}).filter(([key]) => key === "quorate.dev/notes"));
 }
