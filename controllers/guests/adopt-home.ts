@@ -13,6 +13,9 @@ export interface Home {
   readonly run?: number;
 }
 
+/** A host that is away may have counted runs that no copy records. The chosen data must outrank them when it returns. */
+const UNSEEN_RUNS = 1000;
+
 /** The local volumes of the guest on one node. */
 interface Holding {
   readonly node: string;
@@ -42,12 +45,13 @@ export function homeOf(
   }
   const lastRun = Math.max(0, ...disks.map(({ what }) => what.run ?? 0));
   const best = newestOf(holdings, lastRun);
+  if (best?.isOwn && best.node === chosen && lastRun > 0) return { node: chosen, run: lastRun + UNSEEN_RUNS };
   if (best !== undefined) {
     const isOnly = holdings.every((other) => other.isOwn === (other === best));
     return { node: best.node, ...(!isOnly && lastRun > 0 && { run: lastRun }) };
   }
   if (holdings.some(({ node, isComplete }) => node === chosen && isComplete))
-    return { node: chosen ?? "", run: lastRun + 1 };
+    return { node: chosen ?? "", run: lastRun + UNSEEN_RUNS };
   const remedy = holdings.some(({ isComplete }) => isComplete)
     ? `choose the data to continue with: kubectl quorate adopt ${name} -n ${namespace} --node NODE`
     : "restore it from a backup";

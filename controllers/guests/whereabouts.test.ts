@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { type ClusterNode, CRM_HOLDER, type Guest, nodeLeaseName, type SoughtOnHost } from "../../crds/index.ts";
+import {
+  type ClusterNode,
+  CRM_HOLDER,
+  dataByNode,
+  type Guest,
+  nodeLeaseName,
+  type SoughtOnHost,
+} from "../../crds/index.ts";
 import { type Whereabouts, type Witnesses, whereaboutsOf } from "./whereabouts.ts";
 
 const disk = { vmid: 100, volume: "root", storageName: "tank", uid: "new" };
@@ -153,7 +160,7 @@ describe("a stopped guest with disks on several nodes", () => {
     for (const [held, cause] of cases) {
       assert.match(says(told(held)), cause);
       assert.match(says(told(held, "n9")), /^PlaceUnclear: .* kubectl quorate adopt web -n lab --node NODE$/);
-      assert.deepEqual(given(told(held, "n1")), on("n1", 3));
+      assert.deepEqual(given(told(held, "n1")), on("n1", 1002));
     }
   });
   test("is not bound to older data, or to copies of different moments, even by choice", () => {
@@ -164,12 +171,26 @@ describe("a stopped guest with disks on several nodes", () => {
   });
   test("continues without a silent host by choice", () => {
     assert.match(says(told({ n1: own(1) }, undefined, { silent: ["n3"] })), /continue without it: .* --node n1$/);
-    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), { nodeName: "n1", vmid: 100 });
+    assert.deepEqual(given(told({ n1: own(1) }, "n1", { silent: ["n3"] })), on("n1", 1001));
+  });
+  test("keeps the chosen data when the lost host returns with runs that no copy had", () => {
+    for (const chosen of [copy(2, 7), own(2)]) {
+      const { run, ...binding } = given(told({ n2: chosen }, "n2", { silent: ["n1"] }));
+      const number = (run?.number ?? 2) + 1;
+      const status = { ...binding, lastNodeName: "n2", run: { number }, volumes: ROOT };
+      const inventories = Object.entries({ n1: 5, n2: number }).map(([name, run]) => ({
+        metadata: { name },
+        status: { disks: [{ ...own(run), role: "Own" }] },
+      }));
+      const sources = { cluster: { spec: { storages: [{ name: "tank" }] } }, inventories, jobs: [], wallMs: 0 };
+      const data = dataByNode({ metadata: { uid: "u" }, spec: { volumes: ROOT }, status }, ["n1", "n2"], sources);
+      assert.deepEqual([data.get("n1").is, data.get("n2").is], ["Older", "Newest"]);
+    }
   });
   test("is found by the uid of its export where no host remembers it", () => {
     const annotations = { "quorate.dev/exported-uid": "old", "quorate.dev/adopt": "u@n2" };
     const found = given(told({ n2: { ...copy(2, 7), uid: "old" } }, undefined, { annotations }));
-    assert.deepEqual(found, { ...on("n2", 3), adoptedFrom: ["old"] });
+    assert.deepEqual(found, { ...on("n2", 1002), adoptedFrom: ["old"] });
   });
 });
 
