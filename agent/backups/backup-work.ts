@@ -12,6 +12,7 @@ import {
   hadDisks,
   isDamaged,
   isNewestOn,
+  MIRROR_ANNOTATION,
   notesOf,
   stableUid,
 } from "../../crds/index.ts";
@@ -237,15 +238,16 @@ async function guestOf({ client, namespace }: BackupParts, { spec: { guestName: 
 /** The Guest comes first. Of its status, only what the machine must find again is kept. */
 function manifestsOf({ caches }: BackupParts, guest: Guest): object {
   const { name } = guest.metadata;
-  const plain = (kind: string, { metadata, spec }: KubeObject & { spec: object }) => ({
+  const plain = (kind: string, { metadata, spec }: KubeObject & { spec: object }, annotations = {}) => ({
     ...{ apiVersion: API_VERSION, kind, spec },
-    metadata: { name: metadata.name, labels: metadata.labels, annotations: notesOf(metadata) },
+    metadata: { name: metadata.name, labels: metadata.labels, annotations: { ...notesOf(metadata), ...annotations } },
   });
+  const mirror = { [MIRROR_ANNOTATION]: guest.metadata.annotations?.[MIRROR_ANNOTATION] };
   const byHand = ({ metadata }: KubeObject) => metadata.ownerReferences === undefined;
   const resources = [caches.resource(name) ?? []].flat().filter(byHand);
   const jobs = caches.jobs().filter((job) => job.spec.guestName === name && byHand(job));
   const items = [
-    { ...plain("Guest", guest), status: { vmid: guest.status?.vmid, hardware: guest.status?.hardware } },
+    { ...plain("Guest", guest, mirror), status: { vmid: guest.status?.vmid, hardware: guest.status?.hardware } },
     ...resources.map((each) => plain("HAResource", each)),
     ...jobs.map((each) => plain("ReplicationJob", each)),
   ];

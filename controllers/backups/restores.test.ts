@@ -1,21 +1,41 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { startHold } from "../../crds/index.ts";
 import { planRestore } from "./restores.ts";
 
-function sourceOfRestored(guestName: string, source?: object) {
-  const definition = JSON.stringify({ metadata: { name: "web1" }, spec: { machine: { driver: "Libvirt" }, source } });
+function restored(guestName: string, { source, annotations, guestMirrors = [] } = {}) {
+  const spec = { machine: { driver: "Libvirt" }, source };
+  const definition = JSON.stringify({ metadata: { name: "web1", annotations }, spec });
   const world = {
     ...{ namespace: "lab", guests: [], inventories: [], clusters: [], alive: ["n1"], wallMs: 0 },
+    guestMirrors,
     backupStores: [{ metadata: { name: "vault" }, spec: {} }],
     backups: [{ metadata: { name: "b" }, spec: { storeName: "vault", guestName: "web1" }, status: { id: "0123abcd" } }],
   };
   const restore = { metadata: { uid: "u" }, spec: { backupName: "b" }, status: { guestName, definition } };
-  return planRestore(world, restore)[0].write.object.spec.source.backup;
+  return planRestore(world, restore)[0].write.object;
 }
+
+const sourceOfRestored = (guestName: string, source?: object) => restored(guestName, { source }).spec.source.backup;
 
 test("a guest that is restored under another name knows its original, also after its own restore", () => {
   const backup = { storeName: "vault", id: "0123abcd" };
   assert.deepEqual(sourceOfRestored("web2"), { ...backup, guestName: "web1" });
   assert.deepEqual(sourceOfRestored("web1"), backup);
   assert.deepEqual(sourceOfRestored("web1", { backup: { guestName: "web0" } }), { ...backup, guestName: "web0" });
+});
+
+test("a mirrored guest that is restored under its name is held, because it may run at the peer", () => {
+  const annotations = { "quorate.dev/mirror": "id" };
+  const holdOf = (guest, record) =>
+    (guest.metadata.annotations["quorate.dev/mirror"] && startHold(guest, record, undefined, []))?.reason;
+  const withRecord = (status) => {
+    const record = { metadata: { name: "web1" }, spec: { id: "id" }, status };
+    return holdOf(restored("web1", { guestMirrors: [record] }), record);
+  };
+  assert.equal(holdOf(restored("web1", { annotations })), "MirrorMissing");
+  assert.equal(withRecord(undefined), "WaitsForPeer", "the record is from an export");
+  assert.equal(withRecord({ role: "Standby", phase: "Following" }), "MirrorMissing", "it is not the standby's copy");
+  assert.equal(holdOf(restored("web2", { annotations })), undefined);
+  assert.equal(holdOf(restored("web1")), undefined);
 });

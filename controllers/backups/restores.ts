@@ -10,6 +10,7 @@ import {
   hadDisks,
   hardwareOfCopy,
   MANAGERS,
+  MIRROR_ANNOTATION,
   notesOf,
   RESTORE_ANNOTATION,
   RESTORES,
@@ -167,10 +168,23 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     ...(isSame && isFree && vmid !== undefined && { vmid }),
     ...(node !== undefined && { initialNodeName: node }),
   };
-  const annotations = { ...notesOf(was.metadata), [RESTORE_ANNOTATION]: restore.metadata.uid ?? "" };
+  const mirror = isSame ? mirrorIdOf(world, restore, was) : undefined;
+  const annotations = {
+    ...notesOf(was.metadata),
+    [RESTORE_ANNOTATION]: restore.metadata.uid ?? "",
+    ...(mirror !== undefined && { [MIRROR_ANNOTATION]: mirror }),
+  };
   // With the label of a drill, its disks would be temporary.
   const { [DRILL_LABEL]: _drill, ...labels } = isSame ? (was.metadata.labels ?? {}) : {};
   return { metadata: { namespace: world.namespace, name, labels, annotations }, spec };
+}
+
+/** A mirrored guest may run at the peer, and its restored disks record no epoch. Only this annotation holds it. */
+function mirrorIdOf({ guestMirrors }: World, restore: Restore, { metadata }: Guest): string | undefined {
+  const record = guestMirrors.find((each) => each.metadata.name === metadata.name);
+  // With the id of a standby's record, its disks would replace that copy.
+  if (record?.status?.role === "Standby") return restore.metadata.uid;
+  return record?.spec.id ?? metadata.annotations?.[MIRROR_ANNOTATION];
 }
 
 function withoutImage({ image: _image, ...container }: GuestContainer): GuestContainer {

@@ -15,7 +15,15 @@ import type { Snapshot } from "../runtime/index.ts";
 export interface World
   extends Pick<
     Snapshot,
-    "clusters" | "guests" | "inventories" | "jobs" | "namespace" | "backupStores" | "backupPolicies" | "backups"
+    | "clusters"
+    | "guests"
+    | "inventories"
+    | "jobs"
+    | "namespace"
+    | "backupStores"
+    | "backupPolicies"
+    | "backups"
+    | "guestMirrors"
   > {
   /** By the name of the guest. */
   readonly backupsOf: ReadonlyMap<string, readonly Backup[]>;

@@ -226,6 +226,23 @@ describe("a standby", () => {
   });
 });
 
+it("disks without an epoch prove that a guest was never mirrored only if the record was made for that Guest", () => {
+  const given = { wish: {}, leases: undefined, vmid: undefined, load: new Map() };
+  const phaseOf = (uid: string, answer?: object) => {
+    const restored = guest({}, { uid, annotations: { "quorate.dev/mirror": "id-web" } });
+    const mirrors = [{ metadata: { name: "all" }, spec: { peerName: "east", guestNames: ["web"] } }];
+    const there = site({ guests: new Map([["web", restored]]), mirrors, overlap: { before: [], renewed: [] } });
+    const status = { nodeNames: ["n1"], nodes: [{ name: "n1", role: "Primary", epoch: 0 }] };
+    const { contactRequest: answers } = nextStatus(there, { ...record("web"), status: {} }, given);
+    const peer = answer && { epoch: 0, answers, ...answer };
+    return nextStatus(there, { ...record("web"), status: { ...status, peer } }, given).phase;
+  };
+  assert.equal(phaseOf("id-web"), "Active");
+  assert.equal(phaseOf("restored"), undefined);
+  assert.equal(phaseOf("restored", { running: true }), undefined);
+  assert.equal(phaseOf("restored", { running: false }), "Active");
+});
+
 describe("a Promotion", () => {
   const unplanned = { type: "Unplanned", confirmPeerIsOff: "east", acceptDataAgeSeconds: 60 };
   const nodes = [{ name: "n1", role: "Standby", epoch: 1, dataTime: NOW, volumeNames: ["root"] }];

@@ -8,6 +8,7 @@ import {
   type MirroredVolume,
   type MirrorSettings,
   storeMark,
+  uidsOf,
   WITHOUT_PEER_ANNOTATION,
 } from "../../crds/index.ts";
 import { type Lease, rfc3339 } from "../../kube/index.ts";
@@ -111,8 +112,10 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_HEARD_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
-  // The first run puts an epoch on the disks.
-  const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && peer?.role === undefined;
+  // The first run puts an epoch on the disks. Those of a later Guest, restored or empty, have none either.
+  const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
+  const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (isFresh(site, record, wish) && !peer?.running));
+  const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Only the annotation makes the start gate read the record.
   const isGated = guest === undefined || MIRROR_ANNOTATION in (guest.metadata.annotations ?? {});

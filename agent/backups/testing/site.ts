@@ -140,6 +140,7 @@ export class Site {
       backups: api.all(BACKUPS),
       backupsOf: Map.groupBy(api.all(BACKUPS), ({ spec }) => spec.guestName),
       inventories: [],
+      guestMirrors: [],
       jobs: [],
       alive: ["n1"],
       isLost: () => false,
