@@ -125,11 +125,12 @@ function isOnWord({ isSeized, isPeerUp }: Facts): boolean {
 }
 
 function isConfirmed(now: Standing, facts: Facts): boolean {
-  const { peer, isFresh, isWithoutPeer, sent } = facts;
+  const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
   if (isWithoutPeer || isOnWord(facts)) return true;
-  // A peer that does not know the guest, and never got it, cannot run it.
-  const hasNothing = peer?.role === undefined && now.epoch === 1 && sent === undefined;
+  // A peer that does not know the guest, and never got it, cannot run it. Only the disks remember a run of a lost record.
+  const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
+  const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;
   return isFresh && (hasNothing || peer?.phase === "Released" || peer?.phase === "Following");
 }
 

@@ -63,6 +63,27 @@ describe("a guest whose disks were mirrored", () => {
     assert.deepEqual([sites.runsAt, sites.violations], ["b", []]);
   });
 
+  for (const state of LONG ? ["Started", "Stopped"] : [])
+    it(`does not start at an adopted site after the peer has promoted it and ended the mirror (${state})`, async () => {
+      using sites = await TwoSites.mirrored();
+      const { a, b, link } = sites;
+      const manifests = manifestsOf(a, [...KINDS, CLUSTER_PEERS, MIRRORS, GUEST_MIRRORS], "Backup");
+      link.isUp = false;
+      a.powerOff();
+      assert.equal(await outcomeOf(sites, sites.promote(b, "Unplanned")), "Completed");
+      await b.admin.delete(GUEST_MIRRORS, keyOf(GUEST));
+      await edit(b, HA_RESOURCES, GUEST, { spec: { state } });
+      a.powerOn();
+      await sites.run(15);
+      await reapply(sites, a, manifests);
+      await sites.run(15);
+      await edit(b, CLUSTER_PEERS, "a", { spec: { accept: { guestNames: [] } } });
+      link.isUp = true;
+      await sites.run(40);
+      const { reason } = findCondition(a.record(GUEST), "Ready") ?? {};
+      assert.deepEqual([reason, sites.starts.at(-1)?.node], ["WaitsForPeer", "b1"]);
+    });
+
   for (const from of LONG ? (["Git", "Backup"] as const) : [])
     it(`shows its hold while it runs without a record, and fails over once that is confirmed (${from})`, async () => {
       using sites = await TwoSites.mirrored(REPLICATED);
