@@ -230,6 +230,7 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
   const moves = liveMoves(parts, host);
   const recoveryPoints = new RecoveryPoints({
     ...parts,
+    sendLast: (guest, signal) => replication.sendLast(guests.latest(guest), signal),
     // Branches are made when a copy is received, and when a guest starts from copies.
     news: () => [replication.branchesKept, snapshots.restores(), guests.here()],
     standbys: () => mirrors?.standbyUids() ?? [],

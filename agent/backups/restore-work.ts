@@ -97,6 +97,9 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     const vmid = Number(done);
     const left = await readJournal(host, vmid);
     if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
+    // The agent may have ended before the copies had the restored data.
+    const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
+    if (isHere && (await parts.stopped.isAtRest(bound))) await parts.sendLast(bound, signal);
     return completed(`${key.name} was restored before`);
   }
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;

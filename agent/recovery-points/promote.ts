@@ -1,4 +1,4 @@
-import { GUESTS, HA_RESOURCES, implicitResource, nodeOfDisk, volumesOf } from "../../crds/index.ts";
+import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { StoppedGuests } from "../owner/index.ts";
@@ -6,6 +6,8 @@ import type { Point } from "./point.ts";
 
 export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
+  /** Sends the last difference to the copies and the peer. Never throws. */
+  readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
 }
 
 /**
@@ -13,7 +15,11 @@ export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace
  * diverges.
  * @throws QuorateError NotPromoted, with what to do first
  */
-export async function promote({ storage, branch, guest: known }: Point, parts: PromoteParts): Promise<void> {
+export async function promote(
+  { storage, branch, guest: known }: Point,
+  parts: PromoteParts,
+  signal: AbortSignal,
+): Promise<void> {
   const { node, namespace, client, clock, stopped } = parts;
   const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
@@ -40,4 +46,5 @@ export async function promote({ storage, branch, guest: known }: Point, parts: P
     await storage.activate(branch.volume, uid);
     await storage.branches.replace(branch.volume, source.path, clock.wallMs());
   });
+  await parts.sendLast(known, signal);
 }

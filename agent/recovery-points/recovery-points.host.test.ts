@@ -36,6 +36,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   let disk: string;
   let runs = false;
   const told: string[] = [];
+  const sent: string[] = [];
   const now = { elapsedMs: 0, wallMs: Date.UTC(2026, 10, 21) };
   const clock: Clock = { ...systemClock, elapsedMs: () => now.elapsedMs, wallMs: () => now.wallMs };
 
@@ -97,6 +98,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
         readable: true,
       },
       storages: { of: () => storage },
+      sendLast: async () => void sent.push(await read(disk)),
       stopped: {
         whileStopped: (_guest, _name, work) =>
           runs ? Promise.reject(new QuorateError("NotStopped", "it runs")) : work(),
@@ -161,6 +163,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     await wish({ state: "Promoted" });
     await pass(1);
     assert.deepEqual([await reason("Ready"), await read(disk), (await all()).length], ["Promoted", "old", 2]);
+    assert.deepEqual(sent, ["old"], "the copies get it at once, so that a failover does not undo it");
     await wish({ state: "Discarded" });
     await wish({ state: "Inspected" });
     assert.deepEqual([await read((await first()).status?.path), await read(disk)], ["new", "old"]);

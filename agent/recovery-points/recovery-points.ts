@@ -198,7 +198,7 @@ export class RecoveryPoints {
   async #obey(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
     const { storage, branch, object } = point;
     const { state, location } = object.spec;
-    if (state === "Promoted") return this.#promoteOnce(point, end);
+    if (state === "Promoted") return this.#promoteOnce(point, end, signal);
     if (state === "Kept") {
       await storage.branches.close(branch.name);
       return { ready: { status: "True", reason: state, message: `it is kept on ${location.node}` } };
@@ -214,7 +214,7 @@ export class RecoveryPoints {
   }
 
   /** A wish that lay there until the guest happens to be stopped would replace its disk by surprise. So the try is written down before it begins. */
-  async #promoteOnce(point: Point, end: End): Promise<Outcome> {
+  async #promoteOnce(point: Point, end: End, signal: AbortSignal): Promise<Outcome> {
     const { metadata, status } = point.object;
     const said = findCondition(point.object, "Ready");
     const isAnswered = status?.observedGeneration === metadata.generation;
@@ -231,7 +231,7 @@ export class RecoveryPoints {
       end,
     );
     this.#again.forget();
-    await promote(point, this.#options);
+    await promote(point, this.#options, signal);
     const message = `volume "${point.branch.volume.volume}" of ${point.guest?.metadata.name} has its content now; what the volume had before is a new RecoveryPoint`;
     this.#tell(point, "Normal", "RecoveryPointPromoted", message);
     return { ready: { status: "True", reason: "Promoted", message } };
