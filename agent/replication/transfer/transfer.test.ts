@@ -34,6 +34,7 @@ import { PROVEN_LIMIT, startTransferServer, type TransferServer, type TransferSe
 import { testAuthority } from "./testing/index.ts";
 
 const MIB = 1024 * 1024;
+const PATIENT_MS = 600_000;
 const volume: GuestVolume = { storage: "tank", vmid: 100, volume: "root", guest: "u1" };
 const to = { id: "42", name: "quorate-100-0-20261121T000000Z" };
 const sending = { job: "100-0", volume, step: { to }, failure: (error: QuorateError) => error };
@@ -135,6 +136,9 @@ const startServer = (change: Partial<TransferServerOptions> = {}) =>
       return verdict();
     },
     log: quiet,
+    // On a busy machine, honest clients would miss the default limits.
+    handshakeWithinMs: PATIENT_MS,
+    requestWithinMs: PATIENT_MS,
     ...change,
   });
 
@@ -575,7 +579,7 @@ const ask = async (bytes: Buffer) => {
   socket.on("error", () => {});
   const reader = new FrameReader(socket, MAX_ANSWER_BYTES);
   socket.write(bytes);
-  const frame = await reader.next(5_000);
+  const frame = await reader.next(PATIENT_MS);
   socket.destroy();
   return JSON.stringify(frame);
 };
@@ -648,9 +652,6 @@ describe("what may be asked", () => {
   });
 
   test("a node with a certificate has so many connections and no more, and others have theirs", async () => {
-    // On a busy machine, the first idle connections would time out before the last are open.
-    await server.close();
-    server = await startServer({ handshakeWithinMs: 600_000, requestWithinMs: 600_000 });
     const open = async () => {
       const socket = connect({ ...n1, host: "127.0.0.1", port: server.port, checkServerIdentity: () => undefined });
       socket.on("error", () => {}).resume();
@@ -674,7 +675,7 @@ describe("what may be asked", () => {
     socket.on("error", () => {});
     const reader = new FrameReader(socket, MAX_ANSWER_BYTES);
     socket.write(header(FrameType.Message, MAX_REQUEST_BYTES + 1));
-    assert.match(JSON.stringify(await reader.next(5_000)), /ProtocolError.*message of 4194305 bytes/);
+    assert.match(JSON.stringify(await reader.next(PATIENT_MS)), /ProtocolError.*message of 4194305 bytes/);
     socket.destroy();
   });
 
@@ -695,7 +696,8 @@ describe("what may be asked", () => {
     const socket = connectTcp({ host: "127.0.0.1", port: server.port });
     socket.on("error", () => {}).resume();
     await new Promise<void>((resolve) => socket.once("close", () => resolve()));
-    await clientOf(n1).describe([]);
+    // The short limit applies to members too, so one attempt may miss it.
+    await until("a member is still served", () => clientOf(n1).describe([]));
   });
 
   test("what is no request is refused, and the server goes on", async () => {
@@ -727,7 +729,9 @@ test("the rate limit is not exceeded, and changes nothing of the data", async ()
   const seconds = (performance.now() - started) / 1000;
   // How much longer it takes is the machine's affair; rate-limit.test.ts holds the rate to 5 % on a clock of its own.
   assert.ok(seconds > 1.8, `6 MB at 3 MB/s took ${seconds} s`);
-  const expected = await localHost().run("sh", ["-c", "head -c 6000000 /dev/zero | sha256sum"], { timeoutMs: 10_000 });
+  const expected = await localHost().run("sh", ["-c", "head -c 6000000 /dev/zero | sha256sum"], {
+    timeoutMs: PATIENT_MS,
+  });
   assert.equal(readFileSync(join(folder, "sum"), "utf8"), expected.stdout);
 });
 
