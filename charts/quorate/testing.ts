@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { loadAll } from "js-yaml";
 import { KubeClient } from "../../kube/index.ts";
 import { borrowControlPlane, type ControlPlane } from "../../kube/testing/control-plane/index.ts";
+import { until } from "../../kube/testing/until.ts";
 import { ensureBinaries, SHORT_LIVED_GO } from "../../tools/index.ts";
 
 /** Where the chart is installed for them. */
@@ -40,6 +41,33 @@ export async function applyAccess(controlPlane: ControlPlane): Promise<void> {
   await controlPlane.kubectl(["wait", "--for=condition=Established", "crd", "--all", "--timeout=120s"]);
   const policies = ["ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"];
   await applyFromChart(controlPlane, [...ROLES, ...policies, "ServiceAccount"]);
+  await untilPoliciesAreEnforced(controlPlane);
+}
+
+/** The API server loads policies in order, a moment after their creation. So a later one shows when all are enforced. */
+async function untilPoliciesAreEnforced(controlPlane: ControlPlane): Promise<void> {
+  const name = "policy-probe";
+  const common = { apiVersion: "admissionregistration.k8s.io/v1", metadata: { name } };
+  const rule = { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] };
+  const validations = [{ expression: `object.metadata.name != "${name}"`, message: "the probe is enforced" }];
+  const items = [
+    {
+      ...common,
+      kind: "ValidatingAdmissionPolicy",
+      spec: { matchConstraints: { resourceRules: [rule] }, validations },
+    },
+    { ...common, kind: "ValidatingAdmissionPolicyBinding", spec: { policyName: name, validationActions: ["Deny"] } },
+  ];
+  const input = JSON.stringify({ apiVersion: "v1", kind: "List", items });
+  await controlPlane.kubectl(["create", "-f", "-"], { input });
+  const probe = ["create", "configmap", name, "--namespace", RELEASE_NAMESPACE, "--dry-run=server"];
+  await until("the admission policies to be enforced", () =>
+    controlPlane.kubectl(probe).then(
+      () => false,
+      (error: unknown) => String(error).includes("the probe is enforced"),
+    ),
+  );
+  await controlPlane.kubectl(["delete", "-f", "-"], { input });
 }
 
 /** An API server after `applyAccess`. The caller stops it. */
