@@ -205,13 +205,17 @@ function sharedParts(given: PartsOptions & Replaced, host: HostParts) {
   return { ...parts, stopped, isAtRest: stopped.isAtRest };
 }
 
-type SharedParts = ReturnType<typeof sharedParts> & { readonly replication: NodeReplication };
+type SharedParts = ReturnType<typeof sharedParts> & {
+  readonly replication: NodeReplication;
+  readonly sendLast: NodeReplication["sendLast"];
+};
 
 export function guestParts(given: PartsOptions & Replaced, host: HostParts): GuestParts {
   const shared = sharedParts(given, host);
   const { caches, consoles, drivers, guests, health, inventory, load, locks, machines, media, storages } = shared;
   const replication = given.replication?.(shared) ?? new NodeReplication(shared);
-  const parts = { ...shared, replication };
+  const sendLast = (guest: Guest, signal: AbortSignal) => replication.sendLast(guests.latest(guest), signal);
+  const parts = { ...shared, replication, sendLast };
   // A simulated host has no sockets, so it has peers only with a simulated network.
   const hasPeers = given.replication === undefined || given.peers !== undefined;
   const mirrors = hasPeers ? new NodeMirrors({ ...parts, shutdown: host.shutdown }, given.peers) : undefined;
@@ -230,7 +234,6 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
   const moves = liveMoves(parts, host);
   const recoveryPoints = new RecoveryPoints({
     ...parts,
-    sendLast: (guest, signal) => replication.sendLast(guests.latest(guest), signal),
     // Branches are made when a copy is received, and when a guest starts from copies.
     news: () => [replication.branchesKept, snapshots.restores(), guests.here()],
     standbys: () => mirrors?.standbyUids() ?? [],
@@ -289,14 +292,13 @@ function sleepWatch(
 }
 
 function snapshotParts(shared: SharedParts, { shutdown }: HostParts) {
-  const { guests, host, release, replication, storages } = shared;
+  const { host, release, storages } = shared;
   const sets = new ConsistentSets({
     ...shared,
     storage: (name) => storages.of(name),
     turns: (vmid) => SourceTurns.of(host, vmid),
   });
-  const sendLast = (guest: Guest, signal: AbortSignal) => replication.sendLast(guests.latest(guest), signal);
-  const parts = { ...shared, sets, sendLast };
+  const parts = { ...shared, sets };
   const backups = new NodeBackups({ ...parts, restic: `${programOnHost(release)}/bin/restic` });
   const snapshots = nodeSnapshots({ ...parts, fromBackup: (guest, signal) => backups.fill(guest, signal) });
   const run = async (signal: AbortSignal) => {

@@ -12,6 +12,8 @@ const NOW = "2026-01-01T12:00:00Z";
 const ROOT = { name: "root", storageName: "tank", size: "1Gi", replicate: true };
 const MACHINE = { driver: "QEMU", agent: "Disabled", networks: [{ name: "lan", bridge: "vmbr0" }] } as const;
 
+const nothingGiven = () => ({ wish: {}, leases: undefined, vmid: undefined, load: new Map() });
+
 function guest(spec: object = {}, metadata: object = {}): Guest {
   const status = { vmid: 100, state: "Running", volumes: [{ name: "root" }, { name: "data" }] };
   return {
@@ -157,7 +159,7 @@ it("a primary does not give way to an epoch that no promotion could follow", () 
       { role: "Primary", phase: "Active", guestUid: "u", peer: { role: "Primary", epoch } },
     );
     const there = site({ guestMirrors: [one], guests: new Map([["web", guest()]]) });
-    return nextStatus(there, one, { wish: {}, leases: undefined, vmid: undefined, load: new Map() }).phase;
+    return nextStatus(there, one, nothingGiven()).phase;
   };
   assert.deepEqual([phaseAt(2), phaseAt(1_000_000_000)], ["Demoting", "Active"]);
 });
@@ -168,7 +170,7 @@ it("a stopped primary without a record is active only if it was adopted on the n
     const one = { ...record("web"), status: { epoch, nodes } } as GuestMirror;
     const adopted = { ...guest(), status: { state: "Stopped", nodeName: "n1", adoptedFrom: ["id-web"], ...status } };
     const there = site({ guestMirrors: [one], guests: new Map([["web", adopted]]) });
-    const next = nextStatus(there, one, { wish: {}, leases: undefined, vmid: undefined, load: new Map() });
+    const next = nextStatus(there, one, nothingGiven());
     assert.equal(next.clearance, undefined, "it waits for the peer");
     return next.phase;
   };
@@ -227,15 +229,14 @@ describe("a standby", () => {
 });
 
 it("disks without an epoch prove that a guest was never mirrored only if the record was made for that Guest", () => {
-  const given = { wish: {}, leases: undefined, vmid: undefined, load: new Map() };
   const phaseOf = (uid: string, answer?: object) => {
     const restored = guest({}, { uid, annotations: { "quorate.dev/mirror": "id-web" } });
     const mirrors = [{ metadata: { name: "all" }, spec: { peerName: "east", guestNames: ["web"] } }];
     const there = site({ guests: new Map([["web", restored]]), mirrors, overlap: { before: [], renewed: [] } });
     const status = { nodeNames: ["n1"], nodes: [{ name: "n1", role: "Primary", epoch: 0 }] };
-    const { contactRequest: answers } = nextStatus(there, { ...record("web"), status: {} }, given);
+    const { contactRequest: answers } = nextStatus(there, { ...record("web"), status: {} }, nothingGiven());
     const peer = answer && { epoch: 0, answers, ...answer };
-    return nextStatus(there, { ...record("web"), status: { ...status, peer } }, given).phase;
+    return nextStatus(there, { ...record("web"), status: { ...status, peer } }, nothingGiven()).phase;
   };
   assert.equal(phaseOf("id-web"), "Active");
   assert.equal(phaseOf("restored"), undefined);

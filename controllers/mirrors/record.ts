@@ -112,9 +112,10 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_HEARD_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
+  const hasAnswered = isFresh(site, record, wish);
   // The first run puts an epoch on the disks. Those of a later Guest, restored or empty, have none either.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
-  const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (isFresh(site, record, wish) && !peer?.running));
+  const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
   const isFirst = mirrorOf(site, record, guest) !== undefined && held?.epoch === 0 && isUnknownAtPeer;
   const { nodeName, lastNodeName = nodeName } = guest?.status ?? {};
   // Only the annotation makes the start gate read the record.
@@ -127,7 +128,7 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const isAdopted = guest?.status?.adoptedFrom !== undefined && epoch === 0;
   return {
     ...{ peer, sent, isFirst, volumes: status.nodes ?? [], held },
-    isFresh: isFresh(site, record, wish),
+    isFresh: hasAnswered,
     isAtRest: leases !== undefined && isGated && !isRestored(site) && (isOfAnother || isAtRest(metadata.name, leases)),
     hasGuest: guest !== undefined,
     runs: guest?.status?.state === "Running",
