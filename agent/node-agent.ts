@@ -210,7 +210,7 @@ export class NodeAgent {
       } catch (error) {
         this.#log.error(
           { reason: classify(error).reason },
-          `the host does not say what runs on it: ${classify(error).message}`,
+          `cannot list the guests that run on this host: ${classify(error).message}`,
         );
         await this.#options.clock.sleep(TICK_MS, signal).catch(() => undefined);
       }

@@ -81,8 +81,8 @@ export class LeaderElection {
     ) {
       throw new QuorateError(
         "ElectionTimings",
-        `leader election: renew every ${this.#renewMs} ms, give up after ${this.#deadlineMs} ms, lease ${this.#leaseMs} ms: ` +
-          "needs 2 x renew <= give up, and give up at least a fifth shorter than the lease",
+        `leader election: renew every ${this.#renewMs} ms, renew deadline ${this.#deadlineMs} ms, lease ${this.#leaseMs} ms: ` +
+          "needs 2 x renew <= deadline, and a deadline at least a fifth shorter than the lease",
       );
     }
     this.identity = `${options.identity}_${randomBytes(4).toString("hex")}`;

@@ -141,7 +141,7 @@ export class WatchCache<T extends KubeObject> {
     waiting.promise.catch(() => {});
     this.#waiting.push(waiting);
     this.#relistAtMs = Number.NEGATIVE_INFINITY;
-    this.#stream?.abort(new QuorateError("ListAgain", `the cache of ${this.name} is listed anew`));
+    this.#stream?.abort(new QuorateError("ListAgain", `the cache of ${this.name} is listed again`));
     this.#pause?.abort();
     return waiting.promise;
   }
@@ -290,7 +290,7 @@ export class WatchCache<T extends KubeObject> {
 
   /** The other caches of this client that have not listed since. */
   #tellOthers(place: string): void {
-    this.#log.warn({ place }, "the store of the API server went back in time: everything is listed anew");
+    this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
     for (const other of [...running.values()].flatMap((peers) => [...peers]) as unknown as WatchCache<T>[])
       if (other !== this && other.#options.client === this.#options.client && isEarlierVersion(place, other.#place))
         void other.relist();

@@ -143,7 +143,9 @@ async function up(_words: string[], values: Values): Promise<void> {
   }
   console.log(await describeLab(lab));
   if (values.installed)
-    console.log("\nQuorate is installed, and namespace lab has the GuestImage debian-13. Go on with docs/cluster.md");
+    console.log(
+      "\nQuorate is installed, and namespace lab has the GuestImage debian-13. Continue with docs/tutorial.md",
+    );
 }
 
 async function status(_words: string[], values: Values): Promise<void> {

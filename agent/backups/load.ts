@@ -64,7 +64,7 @@ export async function load(
     if (lacking > 0)
       throw new QuorateError(
         "NoSpace",
-        `the storage of volume "${those[0]?.name}" lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the backup; make room, or choose another`,
+        `the storage of volume "${those[0]?.name}" lacks ${Math.ceil(lacking / 2 ** 20)} MiB for the backup; free some space, or choose another storage`,
       );
   }
   let done = 0;

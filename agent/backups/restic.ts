@@ -55,7 +55,7 @@ const AWAY =
 const HOPELESS = /^Stat\(<config.*retrying after/;
 const REMEDIES = {
   WrongPassword: "RESTIC_PASSWORD in its Secret does not open the repository; put the right one there",
-  StoreFull: "it is full; add room, or discard backups",
+  StoreFull: "it is full; add capacity, or discard backups",
   StoreAccessDenied: "access was denied; check the credentials in its Secret, and the rights on the repository",
   StoreUnreachable: "it cannot be reached; check its address, and the network of this node",
   StoreMissing: "there is no repository at its location; bring it back, or recreate the BackupStore to begin a new one",

@@ -198,7 +198,7 @@ async function withDisks(
       if ((fileSystems === undefined) !== (guest.spec.container === undefined))
         throw new QuorateError(
           "NotSupported",
-          `the backup is of a ${fileSystems === undefined ? "machine" : "container"}, and Guest "${guest.metadata.name}" is none; restore it as a new guest`,
+          `the backup is of a ${fileSystems === undefined ? "machine" : "container"}, and Guest "${guest.metadata.name}" is not one; restore it as a new guest`,
         );
       const found = (fileSystems ?? stored).flatMap(({ name, sizeBytes }) => {
         const ref = volumes.find(({ volume }) => volume === name);

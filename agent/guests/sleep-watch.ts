@@ -54,7 +54,7 @@ export class SleepWatch {
     if (renewed !== undefined && renewed > this.#heldAt) {
       await hold.release();
       this.#heldAt = undefined;
-      log.warn("the Lease is still this host's: its guests go on");
+      log.warn("the Lease is still this host's: its guests resume");
       return;
     }
     if (this.#isHeld) return;

@@ -62,7 +62,7 @@ export class HostUnits {
 
   async status(unit: string): Promise<UnitStatus> {
     const status = (await this.statuses([unit])).get(unit);
-    if (status === undefined) throw unknown(unit, new Error("systemctl show did not tell its state"));
+    if (status === undefined) throw unknown(unit, new Error("systemctl show did not report its state"));
     return status;
   }
 
@@ -74,7 +74,7 @@ export class HostUnits {
     const told = await this.#host.systemd?.watch(asked, PROPERTIES);
     const blocks = told?.map((block, i) => new Map(block).set("Names", asked[i] ?? "")) ?? (await this.#show(asked));
     if (blocks.length !== asked.length)
-      throw unknown(asked.join(", "), new Error(`systemctl show told of ${blocks.length} units`));
+      throw unknown(asked.join(", "), new Error(`systemctl show reported ${blocks.length} units`));
     return new Map(
       asked.flatMap((unit, i) => {
         const status = statusOf(blocks[i], unit);
@@ -93,7 +93,7 @@ export class HostUnits {
       const one = (guest: GuestProcess): Promise<GuestStatus> | GuestStatus => {
         const told = statuses.get(guest.unit);
         if (told !== undefined) return stateOf(guest, told);
-        return { state: "Unknown", message: `systemd of this host does not say how ${guest.unit} is` };
+        return { state: "Unknown", message: `systemd of this host does not report the state of ${guest.unit}` };
       };
       return await Promise.all(guests.map(one));
     } catch (error) {
@@ -207,7 +207,7 @@ function statusOf(value: Map<string, string> | undefined, unit: string): UnitSta
 function unknown(unit: string, cause: unknown): QuorateError {
   return new QuorateError(
     "UnitUnknown",
-    `systemd of this host does not say how ${unit} is: ${classify(cause).message}`,
+    `systemd of this host does not report the state of ${unit}: ${classify(cause).message}`,
     { cause },
   );
 }

@@ -32,7 +32,7 @@ test("another process keeps it until it is gone, though it was killed", async ()
   });
   const gone = once(other, "exit");
   await once(other.stdout, "data");
-  assert.equal(await takeHostLock(host, LOCK, "me"), "it has not said yet who it is");
+  assert.equal(await takeHostLock(host, LOCK, "me"), "it has not identified itself yet");
   other.kill("SIGKILL");
   await gone;
   await held(await takeHostLock(host, LOCK, "me"))[Symbol.asyncDispose]();

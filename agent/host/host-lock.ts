@@ -30,7 +30,7 @@ export async function takeHostLock(host: Host, hostPath: string, holder: string)
       if (errno !== koffi.os.errno.EWOULDBLOCK) throw new Error(`flock: error ${errno}`);
       const said = await file.readFile("utf8");
       await file.close();
-      return said.trim() || "it has not said yet who it is";
+      return said.trim() || "it has not identified itself yet";
     }
     const [mine, named] = [await file.stat(), await stat(path)];
     if (mine.ino !== named.ino || mine.dev !== named.dev) throw new Error("the file was replaced meanwhile");

@@ -87,7 +87,7 @@ export class SystemdBus {
           this.#connection = await Connection.open(this.#path(), this.#timeoutMs);
         return await work(this.#connection);
       } catch {
-        this.#connection?.close(new Error("the connection was given up"));
+        this.#connection?.close(new Error("the connection was closed after an error"));
         this.#connection = undefined;
         if (isNew || isLast) return undefined;
       }

@@ -59,7 +59,7 @@ export class Converter {
     if (exitCodes.includes(exitCode)) return stdout;
     const said = stderr.trim().split("\n")[0]?.replaceAll(`${folder}/`, "").slice(0, 300) || `exit code ${exitCode}`;
     if (/No space left|quota exceeded/i.test(stderr))
-      throw new QuorateError("NoSpace", `the file system of ${folder} is full; make room there`);
+      throw new QuorateError("NoSpace", `the file system of ${folder} is full; free some space there`);
     throw refused(`${program[0]} cannot read it (${said}); it may be truncated or damaged, so get it again`);
   }
 }

@@ -193,7 +193,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     guestWith({ image: "second" });
     for (const [path, digest, reason, message] of [
       ["/typo", digestOf(data), "DownloadFailed", /404; check spec.url/],
-      ["/large", digestOf(data), "NoSpace", /image-store has no room/],
+      ["/large", digestOf(data), "NoSpace", /image-store has too little free space/],
       ["/huge", digestOf(data), "ImageTooLarge", /limit of 256 GiB/],
       ["/second", digestOf(disk("other")), "DigestMismatch", new RegExp(`has the digest ${digestOf(data)}.*correct`)],
       ["/second", digestOf(data).replace(/:.*/, (hex) => hex.toUpperCase()), "Available", /n1/],

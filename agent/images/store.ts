@@ -107,7 +107,7 @@ export class ImageStore {
     if (free * block - bytes >= reserve) return;
     throw new QuorateError(
       "NoSpace",
-      `${PATHS.imageStore} has no room for it beside the ${inUnits(reserve)} that stay free; make room, or mount a larger file system there`,
+      `${PATHS.imageStore} has too little free space for it, with a reserve of ${inUnits(reserve)}; free some space, or mount a larger file system there`,
     );
   }
 

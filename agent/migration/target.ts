@@ -184,6 +184,6 @@ export class Target {
   #givenUp(move: Move): QuorateError {
     const { node, records } = this.#parts;
     const why = records.hindrance(move) ?? "see its agent's log";
-    return new QuorateError("Aborted", `${node} has given up the migration of Guest "${move.guest}": ${why}`);
+    return new QuorateError("Aborted", `${node} has aborted the migration of Guest "${move.guest}": ${why}`);
   }
 }

@@ -54,7 +54,7 @@ export function grantOf(
   if (!receives(mirror) || phase === "Releasing" || vmid === undefined || nodeNames[0] !== node)
     throw notReady(`does not receive it on node "${node}" at present; see its GuestMirror there`);
   if (heard?.role !== "Primary" || heard.epoch !== epoch || own !== epoch)
-    throw notReady(`has not heard yet that the sender is the primary of epoch ${epoch}`);
+    throw notReady(`has not learned yet that the sender is the primary of epoch ${epoch}`);
   const used = mirrors
     .filter((other) => other !== mirror && other.spec.peerName === sender.peer && other.status?.role === "Standby")
     .reduce((sum, { status }) => sum + Math.max(0, ...(status?.nodes ?? []).map(({ bytes = 0 }) => bytes)), 0);

@@ -94,7 +94,7 @@ describe("a volume that is added to a guest that has run", () => {
     await assert.rejects(made({ volumes, status, disks: { root: "Copy" } }), {
       reason: "DataMissing",
       message:
-        /volume "data" is not there; .* Its data are on n1\. If they are lost for good, put a volume with another/,
+        /volume "data" is not there; .* Its data are on n1\. If they are permanently lost, put a volume with another/,
     });
   });
 

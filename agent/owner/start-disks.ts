@@ -208,5 +208,5 @@ function missingDisk(guest: Guest, volume: string, node: string): string {
   const remedy = Object.values(stateVolumes(guest.spec.machine)).includes(volume)
     ? "raise machine.stateGeneration, which gives it new UEFI variables and a new TPM"
     : "put a volume with another name in its place, which gets an empty disk";
-  return `${lost}; ${why} If they are lost for good, ${remedy}`;
+  return `${lost}; ${why} If they are permanently lost, ${remedy}`;
 }

@@ -30,7 +30,7 @@ function corosyncVersion({ corosync, version, memberVersions }: HostFacts): Prec
   const name = "CorosyncVersion";
   if (corosync?.quorum.state === "NotInstalled")
     return failed(name, "NotInstalled", "corosync is not installed on this host; install version 3.1 or later");
-  if (version === undefined) return failed(name, "Unknown", "corosync of this host has not said its version yet");
+  if (version === undefined) return failed(name, "Unknown", "corosync of this host has not reported its version yet");
   const [major = 0, minor = 0] = numbersOf(version);
   if (major < 3 || (major === 3 && minor < 1))
     return failed(name, "TooOld", `this host has corosync ${version}; install version 3.1 or later`);
@@ -71,7 +71,7 @@ function wayOut(present: PresentConf, isGivenUp: boolean): string {
     return `delete its ClusterNode there first; if that cluster is gone, ${stop}, and then rm /etc/corosync/corosync.conf /etc/corosync/authkey`;
   return isGivenUp
     ? stop
-    : `if that cluster is in use, leave this host out; if it is given up, ${stop}, and then kubectl quorate adopt --host NODE`;
+    : `if that cluster is in use, leave this host out; if it is retired, ${stop}, and then kubectl quorate adopt --host NODE`;
 }
 
 function noGuests({ strayGuests }: HostFacts): Precheck {

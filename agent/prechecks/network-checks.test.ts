@@ -69,7 +69,7 @@ test("a host that cannot join itself is waited for, and then does not keep this 
 });
 
 test("a member whose agent is silent, and a port that cannot be opened, are told as such", () => {
-  assert.match(found([way("n1", DEAF, { isSilent: true })]).join(), /AgentLost: nobody hears the agent of n1/);
+  assert.match(found([way("n1", DEAF, { isSilent: true })]).join(), /AgentLost: the agent of n1 is unreachable/);
   const problem = "UDP 5405 from 10.6.0.9 to 10.6.0.1 cannot be used: socket: EPERM";
   assert.deepEqual(found([{ ...way("n1", DEAF), problem }]), [`Ports false NotTested: ${problem}`]);
 });

@@ -40,14 +40,14 @@ function ports(contacts: readonly PathContact[], now: number): Precheck {
   const bad = closed.filter((one) => one.path.isNeeded && !isWaiting(one));
   const silent = names(bad.filter(({ path }) => path.isSilent));
   if (silent !== "") {
-    const message = `nobody hears the agent of ${silent}, which has to answer when the ports are tested; bring it back, or take the node out`;
+    const message = `the agent of ${silent} is unreachable, and the port test needs it; bring it back, or remove the node`;
     return { name: "Ports", passed: false, reason: "AgentLost", message };
   }
   const [problem] = bad.flatMap((one) => one.problem ?? []);
   if (problem !== undefined) return { name: "Ports", passed: false, reason: "NotTested", message: problem };
   if (bad.length > 0) {
     const found = [...new Set(bad.map(({ path }) => path.link))].flatMap((link) => closedOn(link, bad, now));
-    const message = `${found.join("; ").slice(0, 800)}: open the port in the firewalls of both hosts, and on the way between them, in both directions`;
+    const message = `${found.join("; ").slice(0, 800)}: open the port in the firewalls of both hosts, and on the path between them, in both directions`;
     return { name: "Ports", passed: false, reason: "Closed", message };
   }
   const waiting = closed.filter(isWaiting);
@@ -92,7 +92,7 @@ function roundTripTime(working: readonly PathContact[], nodes: number): Precheck
   const { ms, peer, link } = times.reduce((worst, each) => (each.ms > worst.ms ? each : worst));
   if (ms < QUICK_MS) return { name, passed: true, reason: "Quick" };
   if (working.some(({ contact }) => contact.samples.length < ENOUGH_SAMPLES))
-    return { name, passed: false, reason: "Pending", message: `the way to ${peer} is being timed` };
+    return { name, passed: false, reason: "Pending", message: `the latency to ${peer} is being measured` };
   const found = `a packet to ${peer} and back takes ${ms} ms or more over link ${link}`;
   if (ms < SLOW_MS || nodes <= FEW_NODES)
     return { name, passed: true, reason: "Slow", message: `${found}; corosync works best below ${QUICK_MS} ms` };

@@ -247,7 +247,7 @@ export class RecoveryPoints {
       );
     await this.#requireUnchanged(point);
     await storage.branches.destroy(branch.name);
-    const why = object.spec.state === "Discarded" ? "as asked for" : "because it has expired";
+    const why = object.spec.state === "Discarded" ? "as requested" : "because it has expired";
     this.#tell(point, "Normal", "RecoveryPointDiscarded", `${branch.name} is destroyed, ${why}`);
     this.#warned.delete(object.metadata.uid);
     await host.removeFile(pinOf(point));

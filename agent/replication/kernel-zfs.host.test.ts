@@ -94,7 +94,7 @@ describe("a stream that was cut", kernelZfs, () => {
   test("begins anew, and says so, when its snapshot is gone", async () => {
     await cutRun();
     await destroyOnSource((await snapshots(lab.n1, root))[0]);
-    assert.match(succeeded(await run()).log.join(), /is of no use any more; it is dropped/);
+    assert.match(succeeded(await run()).log.join(), /is obsolete, and is discarded/);
     await same();
   });
 

@@ -365,7 +365,7 @@ export class NodeReplication {
     if (endpoint?.address === undefined) {
       throw new QuorateError(
         "TargetNotReady",
-        `the agent of node "${targetName}" has not said where it receives; see ClusterNode "${targetName}"`,
+        `the agent of node "${targetName}" has not reported its replication endpoint; see ClusterNode "${targetName}"`,
       );
     }
     const { network, type, compression } = {

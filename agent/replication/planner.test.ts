@@ -226,7 +226,7 @@ describe("how a volume gets to the target", () => {
     const plan = planVolume(side("1", "2"), side("1", "9:mine"));
     assert.equal(plan.kind, "conflict");
     assert.ok(plan.kind === "conflict");
-    assert.match(plan.message, /^vm-100-root: both sides went on from quorate-100-0-20261101T000000Z/);
+    assert.match(plan.message, /^vm-100-root: the two sides have diverged since quorate-100-0-20261101T000000Z/);
     assert.match(
       plan.message,
       /source:\n {2}quorate-100-0-20261101T000000Z id=1 order=100\n {2}quorate-100-0-20261102T000000Z id=2 order=101\ntarget:/,

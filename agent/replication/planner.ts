@@ -121,7 +121,7 @@ export function planVolume(
   if (base === undefined) {
     return conflict(
       "NoCommonBase",
-      "the two sides have no common snapshot; to keep the target's copy aside and send all anew, name the target in spec.setAsideOnNodeName",
+      "the two sides have no common snapshot; to keep the target's copy aside and send everything again, name the target in spec.setAsideOnNodeName",
     );
   }
 
@@ -130,7 +130,7 @@ export function planVolume(
   if (beyond === "Unknown") {
     const own = newerOnSource.length > 0;
     return own
-      ? conflict("Diverged", `both sides went on from ${base.name} in different ways; decide which one to keep`)
+      ? conflict("Diverged", `the two sides have diverged since ${base.name}; decide which one to keep`)
       : conflict(
           "TargetNewer",
           `the target is newer than the source, which ends at ${base.name}; is it the wrong direction?`,

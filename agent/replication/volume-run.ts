@@ -146,7 +146,7 @@ export class VolumeRun {
     const isUnbranched = await this.#takeBack();
     if (resumeToken !== undefined) this.#say(`resuming ${step.to.name}`);
     else if (target.partial !== undefined)
-      this.#say(`the part of a stream on ${request.target} is of no use any more; it is dropped`);
+      this.#say(`the partial stream on ${request.target} is obsolete, and is discarded`);
     const afterBase = target.versions.slice(target.versions.findIndex(({ id }) => id === step.from?.id) + 1);
     const foreign = afterBase.filter(({ job }) => job === undefined);
     const removes = foreign.length > 0 && request.settings?.emptySnapshotsOfOthers === "Remove";
@@ -168,7 +168,7 @@ export class VolumeRun {
         // The snapshot may be unreadable for good, and later ones sound.
         this.#say(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
-      } else this.#say(`it cannot be resumed, and begins anew: ${message}`);
+      } else this.#say(`it cannot be resumed, and starts from the beginning: ${message}`);
       return stream(anew);
     }
   }
@@ -209,7 +209,7 @@ export class VolumeRun {
     this.#say(
       kept === ""
         ? `the snapshots after ${base.name} on ${request.target} had the same data, and are removed`
-        : `the disk on ${request.target} had data that the guest lacks here; it goes on from ${base.name}, and that data is kept there as ${kept}`,
+        : `the disk on ${request.target} had data that the guest lacks here; it continues from ${base.name}, and that data is kept there as ${kept}`,
     );
     return kept;
   }

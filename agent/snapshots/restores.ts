@@ -32,7 +32,7 @@ export async function restoreAsAsked(
       });
     } catch (error) {
       signal.throwIfAborted();
-      const stuck = `${classify(error).message}. It is tried again; to give it up with mixed disks, remove ${journalFile(journal.vmid)} on ${node}`;
+      const stuck = `${classify(error).message}. It is tried again; to abandon it with mixed disks, remove ${journalFile(journal.vmid)} on ${node}`;
       await answer(i, { request, state: "Running", message: stuck.slice(-1024) });
       throw error;
     }
@@ -53,7 +53,7 @@ export async function restoreAsAsked(
     const { restore, nodeName } = object.status ?? {};
     if (nodeName !== node || (request <= (restore?.request ?? 0) && restore?.state !== "Running")) continue;
     try {
-      if (restore?.request === request) throw refused("it was interrupted, and given up; ask again");
+      if (restore?.request === request) throw refused("it was interrupted, and abandoned; request it again");
       const isRepair = (await readJournal(host, vmidOf(guest))) !== undefined;
       parts.locks.check(guest.metadata.name, { operation: "Restore", isRepair });
       // Checked before too, because `whileStopped` makes the copies count as older.

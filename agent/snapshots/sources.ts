@@ -186,7 +186,7 @@ export class GuestSources {
         if ((state?.isFileSystem === true) !== (ref.fileSystem !== undefined))
           throw new QuorateError(
             "NotSupported",
-            `spec.source is of a ${state?.isFileSystem ? "container" : "machine"}, and Guest "${name}" is none; correct one of them`,
+            `spec.source is of a ${state?.isFileSystem ? "container" : "machine"}, and Guest "${name}" is not one; correct one of them`,
           );
         const block = image.startsWith("/dev/") ? ZVOL_BLOCK_BYTES : 1;
         const sizeBytes = Math.ceil(ref.sizeBytes / block) * block;

@@ -253,7 +253,7 @@ function storagesAvailable(storages: readonly StorageReport[]): Finding {
   const failed = storages.filter(({ state }) => state !== "Available");
   if (failed[0] === undefined) return { type, status: "True", reason: "Available", message: "all local storages work" };
   const which = failed.map(({ name, state }) => `storage "${name}" is ${state.toLowerCase()}`).join(", ");
-  const message = `${which}; its guests under HA go on from their copies. Repair the pool, or free space in it. If it is suspended, reboot the host`;
+  const message = `${which}; its guests under HA fail over to their copies. Repair the pool, or free space in it. If it is suspended, reboot the host`;
   return { type, status: "False", reason: `Storage${failed[0].state}`, message };
 }
 

@@ -17,6 +17,6 @@ export function requireGuest(volume: string, has: string | undefined, guest: str
 export function otherGuest(volume: string, is: string, adopt: string): QuorateError {
   return new QuorateError(
     "OtherGuest",
-    `${volume} ${is}, perhaps a deleted one; nothing of it is used or overwritten. Rename it on this node; or, if this guest is to go on with it, give it to the guest: ${adopt}`,
+    `${volume} ${is}, perhaps a deleted one; nothing of it is used or overwritten. Rename it on this node; or, to use it for this guest, adopt it: ${adopt}`,
   );
 }

@@ -93,7 +93,7 @@ function causeOf(
   if (state === "RequestStop" || state === "Stopping") return leaves("stops");
   const node = nodes.find(({ metadata }) => metadata.name === host);
   if (findCondition(node, "AgentReady")?.status === "False")
-    return stuck(`cannot move while the agent of ${host} is away (${see})`);
+    return stuck(`cannot move while the agent of ${host} is unreachable (${see})`);
   if (withoutHa(resource) === "Unset") return stuck("has neither HA nor spec.runStrategy (migrate it, or stop it)");
   if (state === "Ignored" || state === "Error") return stuck(`is in the HA state ${state} (${see})`);
   if (cluster.spec.ha.disarm !== undefined) return stuck("stays while HA is disarmed (kubectl quorate arm)");

@@ -70,10 +70,7 @@ describe("a new guest", () => {
   test("is made where its user wants it, or waits: never elsewhere", () => {
     assert.equal(place(guest("web", { initialNodeName: "n2" }), { guests: [guest("a", {}, "n2")] }), "n2");
     const wish = guest("web", { initialNodeName: "n1", ...ON_TANK });
-    assert.match(
-      place(wish),
-      /^InitialNodeNotPossible: "n1", where spec.initialNodeName wants it to be made, has no storage/,
-    );
+    assert.match(place(wish), /^InitialNodeNotPossible: "n1", which spec.initialNodeName names, has no storage/);
     assert.match(
       place(guest("web", { initialNodeName: "n9" })),
       /"n9", .*, is no ClusterNode of this namespace; it waits/,

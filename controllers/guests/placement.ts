@@ -67,7 +67,7 @@ export class Places {
       return { reason: "NoNodeFits", message: message || "there is no ClusterNode; apply one for each host" };
     }
     const wished = nodes.find(({ metadata }) => metadata.name === wish);
-    const message = `"${wish}", where spec.initialNodeName wants it to be made, ${wished === undefined ? "is no ClusterNode of this namespace" : why(wished)}; it waits for that node. To have it made elsewhere, name another one or remove the field`;
+    const message = `"${wish}", which spec.initialNodeName names, ${wished === undefined ? "is no ClusterNode of this namespace" : why(wished)}; it waits for that node. To create it elsewhere, name another one or remove the field`;
     return { reason: "InitialNodeNotPossible", message };
   }
 

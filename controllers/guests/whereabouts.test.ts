@@ -76,7 +76,10 @@ describe("a guest without a node is new", () => {
   });
   test("also while a host is off: nothing says that it was there", () => assert.equal(says({ silent: ["n3"] }), "New"));
   test("not before the agents of all hosts that are there have said so", () =>
-    assert.match(says({ silent: ["n3"], alive: ["n1", "n2", "n3"] }), /^HostsAsked: the agent of n3 has not said yet/));
+    assert.match(
+      says({ silent: ["n3"], alive: ["n1", "n2", "n3"] }),
+      /^HostsAsked: the agent of n3 has not reported yet/,
+    ));
   test("when a fence has removed it from the Lease, and not while the fence has left it there", () => {
     assert.equal(says({ silent: ["n3"], leases: { n3: "{}" }, holder: CRM_HOLDER }), "New");
     assert.deepEqual(given({ silent: ["n3"], leases: { n3: '{"web":""}' }, holder: CRM_HOLDER }), { nodeName: "n3" });
@@ -102,7 +105,7 @@ describe("a guest whose status was lost belongs where it was", () => {
 
 describe("a guest of which it is unclear where it was gets no node", () => {
   const unclear = (told: Told, why: RegExp) => {
-    assert.match(says(told), /^PlaceUnclear: it was somewhere before, so it is not placed anew: /);
+    assert.match(says(told), /^PlaceUnclear: it had a node before, so it is not placed again: /);
     assert.match(says(told), why);
   };
   test("its disks may be on a host that does not answer", () => {

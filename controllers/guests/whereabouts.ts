@@ -49,7 +49,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   const silent = witnesses.nodes.filter((node) => !hasAnswered(node)).map(({ metadata }) => metadata.name);
   const asked = silent.filter((node) => witnesses.alive.has(node));
   if (asked.length > 0) {
-    const message = `the agent of ${asked.join(", ")} has not said yet whether its host knows this guest`;
+    const message = `the agent of ${asked.join(", ")} has not reported yet whether its host knows this guest`;
     return { is: "HostsAsked", message };
   }
   const hosts = witnesses.nodes.filter(hasAnswered);
@@ -138,7 +138,7 @@ function onHost(
   }
   // Disks that are another Guest object's change their owner only when a person says so.
   if (uids.length > 0 && decidedOf(guest) !== "Adopt") {
-    const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To go on with them: ${adoptCommand(guest)}`;
+    const message = `${node} has disks of vmid ${vmid} that were made for an earlier Guest. To use them: ${adoptCommand(guest)}`;
     return { is: "NotAdopted", message };
   }
   if (isForeign && decidedOf(guest) !== "Adopt") {
@@ -168,7 +168,7 @@ function notOnHosts(
 }
 
 function unclear(what: string): Unknown {
-  return { is: "PlaceUnclear", message: `it was somewhere before, so it is not placed anew: ${what}` };
+  return { is: "PlaceUnclear", message: `it had a node before, so it is not placed again: ${what}` };
 }
 
 function adoptCommand({ metadata: { name, namespace = "" } }: Guest): string {

@@ -252,7 +252,7 @@ function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Ch
   return {
     step: "ChangeVotes",
     node: node.name,
-    reason: `${node.name} is to have ${counted(wish(node.name) ?? 0, "vote")}`,
+    reason: `${node.name} gets ${counted(wish(node.name) ?? 0, "vote")}`,
     config: next,
   };
 }

@@ -61,7 +61,7 @@ function roleProblem(site: Site, record: GuestMirror): Why | undefined {
   if (phase === "Following" && peer?.phase === "Following")
     return ["NoPrimary", `both sites are standbys, as after a restore. At the site with the newer data: ${seize}`];
   if (phase === undefined && !(MIRROR_ANNOTATION in (guest?.metadata.annotations ?? {})))
-    return ["RoleUnknown", "neither its disks nor the peer have said yet what this site is"];
+    return ["RoleUnknown", "neither its disks nor the peer have reported this site's role yet"];
   if (phase === undefined || (phase === "Active" && !isCleared(record, site.cluster, site.liveBoots))) {
     const { reason, message } = waitsForPeer(record);
     return [reason, message];
@@ -92,8 +92,8 @@ function changeOfRoles(site: Site, record: GuestMirror): Why | undefined {
     Stopping: "the peer is being promoted, so the guest is stopped here",
     Sending: "the guest is stopped, and the rest of its data are sent to the peer",
     Demoting: "the peer was promoted, so the guest is stopped here. If its host is lost: kubectl quorate confirm-off",
-    Releasing: "the guest is given up, and its disks become copies",
-    Released: "the guest is given up, and the peer has yet to take it",
+    Releasing: "the guest is released, and its disks become copies",
+    Released: "the guest is released, and the peer has yet to take it",
   };
   return phase === undefined || phase === "Active" || phase === "Following" ? undefined : [phase, words[phase]];
 }
@@ -128,10 +128,10 @@ function transferProblem(site: Site, record: GuestMirror): Why | undefined {
   if (old !== undefined)
     return [
       "AgentTooOld",
-      `the agent of ${old} knows no mirrors, and would start the guest without a word of the peer; upgrade it`,
+      `the agent of ${old} does not support mirrors, and would start the guest without the peer's confirmation; upgrade it`,
     ];
   if (role !== "Primary") return undefined;
-  if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer says: ${peer.refusal}`];
+  if (peer?.refusal !== undefined) return ["RefusedByPeer", `the peer reports: ${peer.refusal}`];
   if (transfer?.state === "Failed") return [transfer.reason ?? "TransferFailed", transfer.message ?? ""];
   const due = settings && dueAfter(settings, site.wallMs);
   return due !== undefined && "problem" in due ? ["InvalidSchedule", due.problem] : undefined;
@@ -154,7 +154,7 @@ function divergence({ status = {} }: GuestMirror, was: GuestMirror): Finding[] {
   return [
     finding("Diverged", false, [
       "Resolved",
-      "the mirror goes on; kubectl get recoverypoints shows what only this site had",
+      "the mirror has resumed; kubectl get recoverypoints shows what only this site had",
     ]),
   ];
 }

@@ -29,7 +29,10 @@ describe("an HAPolicy", () => {
     );
     world.status("HAResource", "web1", { state: "Started", ...ready });
     world.settle();
-    assert.match(world.says(KIND, "default"), /^False GuestsNotReady: not as asked for: 1 of 2 guests, "web2"/);
+    assert.match(
+      world.says(KIND, "default"),
+      /^False GuestsNotReady: not in the requested state: 1 of 2 guests, "web2"/,
+    );
     world.status("HAResource", "web2", { state: "Started", ...ready });
     world.settle();
     assert.match(world.says(KIND, "default"), /^True AllReady/);

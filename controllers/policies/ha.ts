@@ -85,7 +85,7 @@ function ready(
     return say("False", "GroupNotFound", message);
   }
   if (guests.length === 0) return say("False", "NoGuests", "spec.guestSelector selects no Guest");
-  if (waiting.length === 0) return say("True", "AllReady", "every guest is as asked for");
-  const message = `not as asked for: ${waiting.length} of ${counted(guests.length, "guest")}, ${listed(waiting)}; the condition Ready of their HAResources says why`;
+  if (waiting.length === 0) return say("True", "AllReady", "every guest is in the requested state");
+  const message = `not in the requested state: ${waiting.length} of ${counted(guests.length, "guest")}, ${listed(waiting)}; the condition Ready of their HAResources says why`;
   return say("False", "GuestsNotReady", message);
 }

@@ -66,7 +66,7 @@ function stateOf(pod: Pod | undefined, namespace: string): Pick<Qnetd, "nodeName
     return problem(`it needs a Kubernetes node that is no host of a cluster, and there is none (${unplaced.message})`);
   if (pod.metadata.deletionTimestamp !== undefined)
     return problem(
-      `node ${nodeName} does not say that it has ended; while it may still run there, no other is started. When that node is certainly off: kubectl -n ${namespace} delete pod ${POD} --force`,
+      `node ${nodeName} has not confirmed that it has stopped; while it may still run there, no other is started. When that node is certainly off: kubectl -n ${namespace} delete pod ${POD} --force`,
     );
   return problem(`see kubectl -n ${namespace} describe pod ${POD}`);
 }

@@ -300,7 +300,7 @@ function scheduled(
   const delay = isScheduled ? delayOf({ name: metadata.name, schedule, timeZone: spec.timeZone }, plan.runAt) : 0;
   const nextSyncTime = Math.max(plan.runAt + delay, seconds(metadata.creationTimestamp));
   if (!isOnline(view, source)) {
-    const message = `the agent of ${source}, which sends, is not there; look at ClusterNode "${source}"`;
+    const message = `the agent of ${source}, which sends, is unreachable; see ClusterNode "${source}"`;
     return { nextSyncTime, ...refuse("SourceOffline", message) };
   }
   if (isAhead) {

@@ -68,6 +68,6 @@ export function toleranceOf(objects: ClusterObjects, wallMs: number): Finding {
     type: TYPE,
     status: "True",
     reason: "Tolerated",
-    message: "all guests under HA go on if any one host is lost",
+    message: "all guests under HA keep running or fail over if any one host is lost",
   };
 }

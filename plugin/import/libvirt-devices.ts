@@ -150,7 +150,7 @@ function contentOf(
     );
   if (zvol !== undefined && vmid === undefined) say("to adopt this zvol without a copy, give --node and --vmid");
   say(
-    `a domain does not say how large a disk is; write the capacity that virsh domblkinfo shows into the size of volume ${name}`,
+    `a domain's XML has no disk sizes; write the capacity that virsh domblkinfo shows into the size of volume ${name}`,
   );
   return { name, storageName: storage, size: "1Mi", image };
 }

@@ -74,7 +74,7 @@ function keptMachine(
   others: readonly Element[],
   { name, node, notices }: LibvirtOptions & { name: string; notices: Notices },
 ): object {
-  const because = "has no field in a Guest, so libvirt goes on running the domain; --driver qemu leaves it out";
+  const because = "has no field in a Guest, so libvirt continues to run the domain; --driver qemu leaves it out";
   for (const { name, place } of [...ofHost, ...others]) notices.add(place, `<${name}> ${because}`);
   if (ofHost[0] !== undefined)
     notices.add(

@@ -38,10 +38,10 @@ export function checkContainer(guest: Container): void {
   check("volumes[].mountPath", like(PATH), ...Object.values(spec.mountPaths ?? {}));
   const paths = [...guest.volumes.map(({ volume }) => mountPathOf(guest, volume)), ...folders.map((f) => f.mountPath)];
   const twice = paths.find((path, i) => paths.indexOf(path) !== i);
-  if (twice !== undefined) throw refuse(`two things are mounted at ${twice}; give each a mountPath of its own`);
+  if (twice !== undefined) throw refuse(`two mounts use the path ${twice}; give each a mountPath of its own`);
   if (!paths.includes("/") && spec.config === undefined) throw refuse("it has no root; add a volume without mountPath");
   if (idMapOf(spec) !== undefined && !(["User", "Group"] as const).every((kind) => isSound(rangesOf(spec, kind))))
-    throw refuse("container.idMap must map id 0, not to the host's root, and no id twice; make the Guest anew");
+    throw refuse("container.idMap must map id 0, not to the host's root, and no id twice; recreate the Guest");
 }
 
 function isSound(ranges: readonly GuestIdMapping[]): boolean {

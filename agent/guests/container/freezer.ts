@@ -46,7 +46,10 @@ export class Freezer implements Quiescer<ContainerSpec> {
     return async (): Promise<Held> => {
       if (await this.#hasEnded(guest).catch(() => false)) return { consistency: "Stopped" };
       if (level === "Freeze") return { consistency: "Crash" };
-      throw new QuorateError("Locked", `guest "${guest.name}" began to run between its snapshots; they are made again`);
+      throw new QuorateError(
+        "Locked",
+        `guest "${guest.name}" began to run between its snapshots; they are taken again`,
+      );
     };
   }
 
@@ -81,10 +84,10 @@ export class Freezer implements Quiescer<ContainerSpec> {
       const { isEarly, afterMs } = await ended;
       const note = `the guest was frozen for ${afterMs} ms`;
       if (!isEarly) return { consistency: "Frozen", note };
-      if (level === "Freeze") return { consistency: "Crash", note: `${note}; it went on before the snapshot was done` };
+      if (level === "Freeze") return { consistency: "Crash", note: `${note}; it resumed before the snapshot was done` };
       throw new QuorateError(
         "SnapshotsTooSlow",
-        `guest "${guest.name}" went on after ${afterMs} ms, before its snapshots were done. The next try may freeze it for ${nextMs} ms`,
+        `guest "${guest.name}" resumed after ${afterMs} ms, before its snapshots were done. The next try may freeze it for ${nextMs} ms`,
       );
     };
   }

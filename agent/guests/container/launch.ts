@@ -119,7 +119,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
   const ranges = idMapOf(spec) === undefined ? [{ hostId: 0, count: 65_536 }] : rangesOf(spec, "User");
   if (!ranges.some(({ hostId, count }) => owner >= hostId && owner < hostId + count))
     throw refuse(
-      `its root belongs to id ${owner} of the host, which is none of its own; make the Guest anew with the container.privileged and container.idMap that its files were written with`,
+      `its root belongs to id ${owner} of the host, which is outside its id ranges; recreate the Guest with the container.privileged and container.idMap that its files were written with`,
     );
 }
 

@@ -89,7 +89,7 @@ export class Pauses {
       } catch (error) {
         if (attempt < RESUME_ATTEMPTS) await clock.sleep(RESUME_PAUSE_MS);
         else {
-          const why = `guest "${key.name}" was paused for a snapshot and does not go on: ${classify(error).message}; it is tried again every few seconds`;
+          const why = `guest "${key.name}" was paused for a snapshot and does not resume: ${classify(error).message}; it is tried again every few seconds`;
           throw new QuorateError("NotResumed", why, { cause: error });
         }
       }

@@ -63,7 +63,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
         if (level === "Pause" && after === undefined)
           throw new QuorateError(
             "Locked",
-            `guest "${guest.name}" began to run between its snapshots; they are made again`,
+            `guest "${guest.name}" began to run between its snapshots; they are taken again`,
           );
         return { consistency: hold.atRest === "Stopped" && after === "Stopped" ? "Stopped" : "Crash" };
       };
@@ -92,7 +92,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       if (level === "Pause") this.#limits.set(guestId(guest), nextMs);
       const { early, afterMs } = await ended;
       if (early && level === "Pause") throw tooSlow(guest, afterMs, neededMs, nextMs);
-      if (early) hold.notes.push("it went on before the snapshot was done, which is like a disk after a power cut");
+      if (early) hold.notes.push("it resumed before the snapshot was done, which is like a disk after a power cut");
       const how = [...(hold.frozen ? ["frozen"] : []), ...(hold.paused ? ["paused"] : [])].join(" and ");
       const note = [`the guest was ${how} for ${afterMs} ms`, ...hold.notes].join("; ");
       return { consistency: hold.frozen && !early ? "Frozen" : "Crash", note };
@@ -126,7 +126,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
       if (wasStill) return { consistency: "Crash", note: `writes waited for ${this.#clock.elapsedMs() - sinceMs} ms` };
       throw new QuorateError(
         "SnapshotsTooSlow",
-        `guest "${guest.name}" wrote between its snapshots; they are made again`,
+        `guest "${guest.name}" wrote between its snapshots; they are taken again`,
       );
     };
   }
@@ -217,6 +217,6 @@ function freezeTimeoutMs({ spec }: Machine): number {
 function tooSlow({ name }: GuestKey, afterMs: number, neededMs: number, nextMs: number): QuorateError {
   return new QuorateError(
     "SnapshotsTooSlow",
-    `guest "${name}" went on after ${afterMs} ms, but its snapshots took ${neededMs} ms and may show different moments. The next try may pause it for ${nextMs} ms`,
+    `guest "${name}" resumed after ${afterMs} ms, but its snapshots took ${neededMs} ms and may show different moments. The next try may pause it for ${nextMs} ms`,
   );
 }

@@ -138,7 +138,7 @@ export class ServiceDriver implements GuestDriver {
     await this.#units.kill(unit, "SIGKILL");
     await this.#units.change("stop", unit, KILL_WITHIN_MS).catch(() => {});
     if (!(await gone()))
-      throw new QuorateError("StopFailed", `unit ${unit} does not end; look at systemctl status ${unit}`);
+      throw new QuorateError("StopFailed", `unit ${unit} does not stop; see systemctl status ${unit}`);
   }
 
   /** The older Guest that owns this unit, if there is one. Then the state of the unit is that Guest's, and this one never runs. */
@@ -155,7 +155,8 @@ export class ServiceDriver implements GuestDriver {
 
   async #state(guest: GuestProcess, told: UnitStatus | undefined): Promise<GuestStatus> {
     const unit = guest.unit;
-    if (told === undefined) return { state: "Unknown", message: `systemd of this host does not say how ${unit} is` };
+    if (told === undefined)
+      return { state: "Unknown", message: `systemd of this host does not report the state of ${unit}` };
     const fault = this.#loops.see(unit, told) ?? faultOf(unit, told);
     return { ...(await this.#plainState(guest, told)), ...(fault && { fault }) };
   }
@@ -217,5 +218,5 @@ function unitTaken(unit: string, owner: string, guest: string): string {
 /** @throws QuorateError InvalidDefinition */
 function serviceUnit({ unit, name }: GuestProcess): string {
   if (UNIT.test(unit)) return unit;
-  throw invalid(`guest "${name}": ${JSON.stringify(unit)} is no name of a service; expected e.g. web.service`);
+  throw invalid(`guest "${name}": ${JSON.stringify(unit)} is not a service name; expected e.g. web.service`);
 }

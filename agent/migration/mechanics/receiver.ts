@@ -97,7 +97,7 @@ export class Receiver {
     const guest = this.#guest;
     const numbers = [machine.memoryBytes, ...Object.values(machine.sizes), ...Object.values(machine.mtus)];
     if (!numbers.every((number) => Number.isSafeInteger(number) && number > 0))
-      throw new QuorateError("ProtocolError", `${this.move.source} describes a machine with sizes that are none`);
+      throw new QuorateError("ProtocolError", `${this.move.source} sent an invalid memory size, disk size or MTU`);
     requireNamedNetworks(guest, machine);
     const { uid = "" } = guest.metadata;
     const vmid = vmidOf(guest);

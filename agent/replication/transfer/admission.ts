@@ -107,7 +107,7 @@ export class Admission {
     const ageMs = known.lastSeenAgeMs();
     if (known.synced && ageMs <= OUT_OF_TOUCH_MS) return;
     const since = known.synced ? `for ${Math.round(ageMs / 1000)} s` : "yet";
-    const message = `node "${this.#options.node}" has not heard of the ${what} of its cluster ${since}; it refuses everybody until it has`;
+    const message = `node "${this.#options.node}" has received no update on the ${what} of its cluster ${since}; it refuses all peers until it does`;
     throw new QuorateError("OutOfTouch", message);
   }
 }

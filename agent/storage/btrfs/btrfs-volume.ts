@@ -181,7 +181,7 @@ export class BtrfsVolume {
         isFileSystem,
       });
     if (uuid === endedLive || (await written()) === 0) return this.#btrfs.destroy(this.live);
-    const message = `${this.recordFile} describes a copy, but ${this.live} has newer data, so nothing is changed. If the guest is to go on with them, take replicaOf out of that file; else move them away`;
+    const message = `${this.recordFile} describes a copy, but ${this.live} has newer data, so nothing is changed. To use that data for the guest, remove replicaOf from that file; otherwise move the data away`;
     throw new QuorateError("StorageFailed", message);
   }
 }

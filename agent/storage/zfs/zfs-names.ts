@@ -14,7 +14,7 @@ export function datasetOf(parent: string, id: VolumeId): string {
   if (stagedUnchecked(parent, id).length + LONGEST_SNAPSHOT > LIMIT) {
     throw new QuorateError(
       "InvalidName",
-      `${dataset} leaves no room for names of snapshots; shorten the volume's name or the storage's dataset`,
+      `${dataset} is too long to add snapshot names to it; shorten the volume's name or the storage's dataset`,
     );
   }
   return dataset;

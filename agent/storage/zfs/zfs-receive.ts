@@ -104,7 +104,7 @@ export class ZfsReceiver {
     const { zfs, dataset, staging } = this.#parts;
     const exists = (await zfs.own(this.#of(id))) !== undefined;
     if (await this.#parts.branches.finishRename(id)) {
-      const message = `${this.#of(id)} is back from an interrupted change; the next run goes on from it`;
+      const message = `${this.#of(id)} was recovered after an interrupted change; the next run continues from it`;
       throw new QuorateError("Locked", message);
     }
     if (exists) throw new QuorateError("NameTaken", `${this.#of(id)} exists already; nothing is received over it`);

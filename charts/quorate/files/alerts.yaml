@@ -36,7 +36,7 @@ groups:
         annotations:
           runbook_url: docs/troubleshooting.md#the-controllers-do-not-work
           summary: "{{ $labels.pod }} acts on an old view of the API"
-          description: It has heard nothing of some kind of object for over 15 minutes, though it lists them anew every ten.
+          description: It has received no update on some kind of object for over 15 minutes, though it lists them every ten.
       - alert: QuorateReconcileHangs
         expr: max by (job, node, pod) (quorate_queue_longest_running_seconds) > 600
         for: 5m
@@ -158,7 +158,7 @@ groups:
           runbook_url: docs/troubleshooting.md#a-storage-has-failed
           summary: Storage {{ $labels.storage }} on {{ $labels.node }} is missing, suspended or full
           description: >-
-            Its guests under HA go on from their copies. The condition StoragesAvailable says more:
+            Its guests under HA fail over to their copies. The condition StoragesAvailable says more:
             kubectl describe clusternode {{ $labels.node }} -n {{ $labels.namespace }}.
       - alert: QuorateFailoverTestFails
         expr: max by (namespace, failovertest) (quorate_failover_test_failed) > 0

@@ -59,7 +59,7 @@ export function importProxmox(tree: Tree, options: ProxmoxOptions): Imported {
     notices.add({ file }, `not read; ${advice}`);
   }
   const zone =
-    "Schedules are in UTC, because /etc/pve does not say the hosts' time zone; import again with --time-zone.";
+    "Schedules are in UTC, because /etc/pve does not record the hosts' time zone; import again with --time-zone.";
   const next = `${guests.taken.length} guests are taken over. Each gets no node and starts nothing until you have shut it down in Proxmox VE and confirmed that: kubectl quorate adopt GUEST. See docs/change-from-proxmox.md`;
   return {
     manifests,
