@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, mock, test } from "node:test";
 import { CorosyncView, cmapReader } from "./ask-corosync.ts";
-import { CorosyncError, LibraryMissing, type LinkTraffic, type QuorumWord } from "./corosync-library/index.ts";
+import { CorosyncError, LibraryMissing, type LinkTraffic, type QuorumState } from "./corosync-library/index.ts";
 
 const TIMEOUT_MS = 1000;
-const word = (ringId: string, quorate = true): QuorumWord => ({
+const word = (ringId: string, quorate = true): QuorumState => ({
   nodeId: 1,
   ringId,
   quorate,
@@ -16,11 +16,11 @@ const word = (ringId: string, quorate = true): QuorumWord => ({
 /** A corosync that answers when the test says so, and timers that the test drives. */
 class FrozenCorosync {
   nowMs = 10_000;
-  asked: PromiseWithResolvers<QuorumWord>[] = [];
+  asked: PromiseWithResolvers<QuorumState>[] = [];
   readonly view = new CorosyncView({
     library: {
       ask: () => {
-        const question = Promise.withResolvers<QuorumWord>();
+        const question = Promise.withResolvers<QuorumState>();
         this.asked.push(question);
         return question.promise;
       },

@@ -1,5 +1,5 @@
 import { type Contacts, isInTouch, listen, silences } from "./contact.ts";
-import { LibraryMissing, type LinkTraffic, type QuorumLibrary, type QuorumWord } from "./corosync-library/index.ts";
+import { LibraryMissing, type LinkTraffic, type QuorumLibrary, type QuorumState } from "./corosync-library/index.ts";
 import type { Answer } from "./proof.ts";
 import type { QuorumReply } from "./protocol.ts";
 
@@ -95,7 +95,7 @@ export class CorosyncView {
     }
   };
 
-  #contactOf(word: QuorumWord, askedAtMs: number): QuorumReply["contact"] {
+  #contactOf(word: QuorumState, askedAtMs: number): QuorumReply["contact"] {
     const { contactMaxAgeMs: maxAgeMs } = this.#options;
     if (this.#countsAnswers === false || maxAgeMs === undefined) return undefined;
     const inTouch = isInTouch(this.#contacts, word, askedAtMs - maxAgeMs);
@@ -103,7 +103,7 @@ export class CorosyncView {
   }
 
   /** Without counters there is no contact, but an answer all the same. After any error, earlier counts mean nothing. */
-  async #question(): Promise<QuorumWord> {
+  async #question(): Promise<QuorumState> {
     const { library, nowMs, contactMaxAgeMs } = this.#options;
     const before = this.#contacts;
     this.#contacts = undefined;

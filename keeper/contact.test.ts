@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Contacts, isInTouch, listen, silences } from "./contact.ts";
-import type { LinkTraffic, QuorumWord } from "./corosync-library/index.ts";
+import type { LinkTraffic, QuorumState } from "./corosync-library/index.ts";
 
 const [SECOND, WITHIN] = [1000, 1000];
 
@@ -16,7 +16,7 @@ function heard(...readings: readonly (readonly [answered: number, heard: number]
   return contacts;
 }
 
-const word = (votes: readonly number[], change: Partial<QuorumWord> = {}): QuorumWord => {
+const word = (votes: readonly number[], change: Partial<QuorumState> = {}): QuorumState => {
   const total = votes.reduce((sum, each) => sum + each, 0);
   return {
     nodeId: 1,

@@ -1,4 +1,4 @@
-import type { LinkTraffic, PeerLink, QuorumWord } from "./corosync-library/index.ts";
+import type { LinkTraffic, PeerLink, QuorumState } from "./corosync-library/index.ts";
 
 /**
  * Which peers hear this host, and since when a peer is silent. Both follow from the counters of pings of corosync's transport, which pings every
@@ -52,7 +52,7 @@ export function listen(before: Contacts | undefined, { askedAtMs, answeredAtMs, 
  * Whether members with enough votes for the quorum have heard this host. Votes of a quorum device count as corosync has them.
  * @param sinceMs a ping that was sent before this proves nothing
  */
-export function isInTouch(contacts: Contacts | undefined, word: QuorumWord, sinceMs: number): boolean {
+export function isInTouch(contacts: Contacts | undefined, word: QuorumState, sinceMs: number): boolean {
   const heard = word.members.filter(
     ({ nodeId }) => nodeId === word.nodeId || (contacts?.peers.get(nodeId)?.reachedAtMs ?? Number.NaN) >= sinceMs,
   );

@@ -2,7 +2,7 @@
 export { CorosyncView } from "./ask-corosync.ts";
 export { KeeperClient, type KeeperLine } from "./client.ts";
 export { type KeeperConfig, POLL_MS, parseConfig, questionLimitMs } from "./config.ts";
-export type { CmapEntries, LinkTraffic, QuorumWord } from "./corosync-library/index.ts";
+export type { CmapEntries, LinkTraffic, QuorumState } from "./corosync-library/index.ts";
 export type { OpenWatchdog, WatchdogDevice, WatchdogFacts } from "./device.ts";
 export { Keeper } from "./keeper.ts";
 export { releaseStartedPages } from "./libc.ts";

@@ -1,4 +1,4 @@
-import type { CmapEntries, QuorumWord } from "./corosync-library/index.ts";
+import type { CmapEntries, QuorumState } from "./corosync-library/index.ts";
 
 /** Those that need no corosync. */
 const WATCHDOG_OPERATIONS = ["hello", "status", "arm", "disarm", "expire", "clock", "renewed", "override"] as const;
@@ -103,7 +103,7 @@ export interface QuorumReply {
   /** Since corosync was asked for this. */
   ageMs?: number;
   message?: string;
-  quorum?: QuorumWord;
+  quorum?: QuorumState;
   /** Ids of the members whose keeper announces that no agent has worked in their present boot. */
   vacant?: number[];
   /**

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { KubeClient } from "./client.ts";
 import { EVENTS, NAMESPACES } from "./core-types.ts";
-import { EventRecorder, type Happening } from "./events.ts";
+import { type EventInput, EventRecorder } from "./events.ts";
 import { type ControlPlane, startControlPlane, whyNoControlPlane } from "./testing/control-plane/index.ts";
 import { until } from "./testing/until.ts";
 
@@ -18,7 +18,7 @@ describe("events on a real API server", { skip: whyNoControlPlane() ?? false, ti
   it("are shown by kubectl events and describe, counted when they repeat, and come through an outage", async () => {
     const regarding = await client.get(NAMESPACES, { name: "default" });
     assert.ok(regarding);
-    const fenced: Happening = {
+    const fenced: EventInput = {
       regarding,
       type: "Warning",
       reason: "NodeFenced",

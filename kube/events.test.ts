@@ -4,7 +4,7 @@ import { pino } from "pino";
 import { ForbiddenError, NotFoundError, UnreachableError } from "./api-errors.ts";
 import type { KubeApi } from "./client.ts";
 import type { Event } from "./core-types.ts";
-import { EventRecorder, type Happening } from "./events.ts";
+import { type EventInput, EventRecorder } from "./events.ts";
 import type { ObjectKey } from "./resource.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
 
@@ -14,7 +14,7 @@ const regarding = {
   kind: "Guest",
   metadata: { name: "db1", namespace: "prod", uid: "u1" },
 };
-const moved: Happening = { regarding, type: "Normal", reason: "Migrated", action: "Migrate", note: "db1 runs on n2" };
+const moved: EventInput = { regarding, type: "Normal", reason: "Migrated", action: "Migrate", note: "db1 runs on n2" };
 
 describe("an event recorder", () => {
   let clock: ManualClock;
@@ -139,7 +139,7 @@ describe("an event recorder", () => {
   });
 
   it("never throws, whatever it is given", async () => {
-    recorder.event({ ...moved, regarding: null } as unknown as Happening);
+    recorder.event({ ...moved, regarding: null } as unknown as EventInput);
     recorder.event({ ...moved, note: "x".repeat(5_000) });
     recorder.event({
       ...moved,

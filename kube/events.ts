@@ -10,7 +10,7 @@ import { counter } from "./metrics.ts";
 import { microTime } from "./micro-time.ts";
 import type { KubeObject } from "./resource.ts";
 
-export interface Happening {
+export interface EventInput {
   /** The object the event is about; it is shown by `kubectl describe` of it. */
   regarding: KubeObject | ObjectReference;
   type: "Normal" | "Warning";
@@ -86,7 +86,7 @@ export class EventRecorder {
     this.#log = (options.log ?? processLog("kube")).child({ events: options.controller });
   }
 
-  event(happening: Happening): void {
+  event(happening: EventInput): void {
     try {
       this.#note(happening);
     } catch (error) {
@@ -105,7 +105,7 @@ export class EventRecorder {
     this.#queue.length = 0;
   }
 
-  #note(happening: Happening): void {
+  #note(happening: EventInput): void {
     if (this.#stopping.signal.aborted) return;
     const now = this.#clock.elapsedMs();
     const time = this.#nextTime();
@@ -154,7 +154,7 @@ export class EventRecorder {
     return microTime(wallMs).replace(/\d{3}Z$/, `${String(this.#sequence).padStart(3, "0")}Z`);
   }
 
-  #build(happening: Happening, time: string): Event {
+  #build(happening: EventInput, time: string): Event {
     const regarding = referenceOf(happening.regarding);
     // The name must stay a DNS name, which ends in a letter or digit before each dot.
     const name = (regarding.name ?? "unknown").slice(0, 200).replace(/[^a-z0-9]+$/, "");

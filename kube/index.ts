@@ -38,7 +38,7 @@ export {
 } from "./core-types.ts";
 export type { ClientCertificate } from "./credentials.ts";
 export { LeaderElection } from "./election.ts";
-export { EventRecorder, type Happening } from "./events.ts";
+export { type EventInput, EventRecorder } from "./events.ts";
 export {
   createLease,
   leaseEpoch,

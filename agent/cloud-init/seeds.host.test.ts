@@ -7,7 +7,7 @@ import { type RunningController, runController } from "../../controllers/runtime
 import { CLUSTER_NODES, CLUSTERS, GUESTS, type Guest, type GuestCloudInit } from "../../crds/index.ts";
 import {
   CONFIG_MAPS,
-  type Happening,
+  type EventInput,
   KubeClient,
   type KubeObject,
   type ResourceType,
@@ -41,7 +41,7 @@ describe("cloud-init, with the chart's roles and policies", { skip }, () => {
   let controller: RunningController;
   let node: Awaited<ReturnType<typeof privateHost>>;
   let seeds: Seeds;
-  const events: Happening[] = [];
+  const events: EventInput[] = [];
 
   const put = <T extends KubeObject>(
     type: ResourceType<T>,

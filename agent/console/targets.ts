@@ -1,6 +1,6 @@
 import { type Duplex, Readable } from "node:stream";
 import { API_VERSION, type ConsoleSession, type Guest } from "../../crds/index.ts";
-import type { EventRecorder, Happening } from "../../kube/index.ts";
+import type { EventInput, EventRecorder } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
@@ -54,7 +54,7 @@ export class Targets {
       sendMessage(tunnel, {});
       return serveUsage(tunnel, this.#options.usage);
     }
-    const opened = (regarding: Happening["regarding"], reason: string, replayed?: Buffer) => {
+    const opened = (regarding: EventInput["regarding"], reason: string, replayed?: Buffer) => {
       const note = `user ${JSON.stringify(user)} opened ${OPENED[type]} on node ${node} (session ${session.metadata.name})`;
       log.info({ target: name }, note);
       events.event({ regarding, type: "Normal", reason, action: "Connect", note });

@@ -143,7 +143,7 @@ export interface Held {
 }
 
 /** Ends a hold. Errors: `NotResumed`, `SnapshotsTooSlow`. */
-export type LetGo = () => Promise<Held | undefined> | Promise<void>;
+export type ReleaseHold = () => Promise<Held | undefined> | Promise<void>;
 
 /** Holds running guests still for snapshots. */
 export interface Quiescer<Spec> {
@@ -152,7 +152,7 @@ export interface Quiescer<Spec> {
    * for a stopped guest.
    * @param level `Freeze`: as well as it can, for one atomic snapshot. `Pause`: for certain, or this or the returned function throws.
    */
-  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<LetGo>;
+  hold(guest: GuestDefinition<Spec>, level: "Freeze" | "Pause"): Promise<ReleaseHold>;
   /** Resumes the guest if a snapshot left it paused or frozen. Returns whether it did. */
   resumeForgotten(guest: GuestKey): Promise<boolean>;
 }

@@ -9,7 +9,7 @@ import type {
   GuestDriver,
   GuestProcess,
   GuestStatus,
-  LetGo,
+  ReleaseHold,
   StartOptions,
   StopOptions,
   VolumeDefinition,
@@ -96,7 +96,7 @@ export class Guests {
   }
 
   /** See `Quiescer.hold`. @throws QuorateError CannotPause for a running guest whose driver cannot hold it */
-  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<LetGo> {
+  async quiesce(guest: GuestDefinition, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const { quiesce } = this.#driver(guest);
     // If the host does not answer, the guest's own driver finds that too.
     const earlier = await this.#earlier(guest).catch(() => undefined);

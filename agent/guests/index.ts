@@ -8,8 +8,8 @@ export type {
   GuestDriver,
   GuestProcess,
   GuestStatus,
-  LetGo,
   Media,
+  ReleaseHold,
   StartOptions,
   Suspects,
 } from "./driver.ts";

@@ -12,7 +12,7 @@ import {
   reportWithoutAge,
   silencesIn,
 } from "../../crds/index.ts";
-import type { Happening } from "../../kube/index.ts";
+import type { EventInput } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
@@ -88,7 +88,7 @@ export interface LrmOptions {
   /** Writes the result of a command. */
   readonly report: (guest: string, result: CommandResult) => Promise<void>;
   readonly onMode: (mode: ReportedMode, epoch: number | undefined) => void;
-  readonly onEvent: (event: LrmEvent, type: Happening["type"]) => void;
+  readonly onEvent: (event: LrmEvent, type: EventInput["type"]) => void;
   readonly parameters: () => LrmParameters;
   readonly renewIntervalMs: number;
   /** How long the agent may act after a renewal, measured from before it was sent. At most L of the fencing rule. */

@@ -24,7 +24,7 @@ import {
 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
-import { judgeLease, type LeasePast, type LeaseSeen, type LeaseWord } from "./step/index.ts";
+import { judgeLease, type LeasePast, type LeaseSeen, type LeaseVerdict } from "./step/index.ts";
 
 /** The content of a heartbeat: the membership of this host's corosync, and the mode of the LRM. */
 export interface Beat {
@@ -57,11 +57,11 @@ export interface NodeLeaseOptions {
 }
 
 /** The state of the node's Lease, as this agent last read or wrote it. */
-export interface LeaseSight {
+export interface LeaseObservation {
   readonly holder: "self" | "crm" | "other" | "none" | "missing";
   readonly epoch: number;
   /** How the Lease compares with what this boot remembers. */
-  readonly word: LeaseWord;
+  readonly word: LeaseVerdict;
   /** Why this boot never holds it again. */
   readonly lost?: string;
   /** When this agent noticed that the store went back (RFC 3339). */
@@ -97,7 +97,7 @@ export class NodeLease {
     this.#holder = `${options.node}/${options.bootId}`;
   }
 
-  get sight(): LeaseSight {
+  get sight(): LeaseObservation {
     const lease = this.#lease;
     const seen = {
       ...(this.#renewedAt === undefined ? {} : { renewedAt: this.#renewedAt }),

@@ -7,7 +7,7 @@ import {
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { hearPeers, isReplaced, type PeerWord, type Replacement } from "./step/index.ts";
+import { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./step/index.ts";
 
 export interface OthersQuorumOptions {
   readonly client: Pick<KubeApi, "list">;
@@ -36,7 +36,7 @@ export class OthersQuorum {
   }
 }
 
-function wordsIn(leases: readonly Lease[], node: string): PeerWord[] {
+function wordsIn(leases: readonly Lease[], node: string): PeerMembership[] {
   return leases.flatMap((lease) => {
     const peer = nodeOfLease(lease.metadata.name);
     if (peer === undefined || peer === node || !isAgentOf(peer, leaseHolder(lease))) return [];

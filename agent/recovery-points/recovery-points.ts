@@ -7,7 +7,7 @@ import {
   type RecoveryPoint,
   type RecoveryPointLimits,
 } from "../../crds/index.ts";
-import { type EventRecorder, execute, gauge, type Happening, remove, type WatchCache } from "../../kube/index.ts";
+import { type EventInput, type EventRecorder, execute, gauge, remove, type WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
@@ -266,7 +266,7 @@ export class RecoveryPoints {
     await writeStatus(this.#options, RECOVERY_POINTS, point.object, status, { current: point.object.status });
   }
 
-  #tell({ object }: Point, type: Happening["type"], reason: string, note: string): void {
+  #tell({ object }: Point, type: EventInput["type"], reason: string, note: string): void {
     this.#options.log.info({ recoveryPoint: object.metadata.name, reason }, note);
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
   }

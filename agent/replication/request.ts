@@ -1,7 +1,7 @@
 import type { ReplicationJobSpec, SnapshotConsistency } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { ErrorClass } from "../../lib/errors.ts";
-import type { LetGo } from "../guests/index.ts";
+import type { ReleaseHold } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";
 import type { Retention } from "./planner.ts";
@@ -42,7 +42,7 @@ export interface ReplicationParts {
   readonly storage: (name: string) => StorageDriver | undefined;
   readonly target: Omit<ReplicationTarget, "remove">;
   /** Quiesces a running guest and returns a function that resumes it. That function is always called, even if the snapshot fails. */
-  readonly quiesce: (level: QuiesceLevel) => Promise<LetGo>;
+  readonly quiesce: (level: QuiesceLevel) => Promise<ReleaseHold>;
   /** Whether the guest has no process here, and is not being started. Absent: it may run. */
   readonly isAtRest?: () => Promise<boolean>;
   /** Whether a live migration copies its memory. Its target gets no snapshot that is taken meanwhile. */

@@ -1,4 +1,4 @@
-import type { LetGo } from "../guests/index.ts";
+import type { ReleaseHold } from "../guests/index.ts";
 import type { ReplicationParts } from "./request.ts";
 
 /** A run tries three times. */
@@ -6,7 +6,7 @@ const TRIES_WITHOUT_PAUSE = 2;
 
 /** For one run of a guest that must go on answering. One snapshot needs no hold. Several show one moment if the guest's writes wait. */
 export function withoutPause(
-  holdWrites: () => Promise<LetGo>,
+  holdWrites: () => Promise<ReleaseHold>,
   pause: ReplicationParts["quiesce"],
 ): ReplicationParts["quiesce"] {
   let tries = 0;

@@ -1,7 +1,7 @@
 /** The one way to snapshot all volumes of a guest at one moment. A set is the versions that have the same name. */
 import type { SnapshotConsistency } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import type { LetGo } from "../guests/index.ts";
+import type { ReleaseHold } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import type { JobId, ReplicationStorage, Stamp, VolumeRef, VolumeState } from "../storage/index.ts";
 import { requireNoRestore } from "./restore-journal.ts";
@@ -16,7 +16,7 @@ export interface SetOrder {
   readonly volumes: readonly { readonly ref: VolumeRef; readonly storage: ReplicationStorage }[];
   /** The present states of these volumes, in their order. */
   readonly inspect: () => Promise<VolumeState[]>;
-  readonly quiesce: (level: "Freeze" | "Pause") => Promise<LetGo>;
+  readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
   /** Where one snapshot shows one moment, the guest is not even frozen. */
   readonly sparesGuest?: boolean | undefined;
@@ -40,7 +40,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   const groups = [...Map.groupBy(volumes, ({ storage }) => storage)];
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
   signal?.throwIfAborted();
-  const untouched: LetGo = async () => ({ consistency: "Crash" });
+  const untouched: ReleaseHold = async () => ({ consistency: "Crash" });
   const letGo = atOnce && order.sparesGuest ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
   let taken: Taken;
   try {

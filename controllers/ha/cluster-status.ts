@@ -43,7 +43,7 @@ export function unrecoverableNodes(nodes: readonly ClusterNode[]): string[] {
 }
 
 /** What the CRM says of itself in Cluster.status. */
-export interface CrmWord {
+export interface CrmStatus {
   readonly leader: string;
   readonly disarm: DisarmRecord | undefined;
   /** The longest watchdog time-out that the fence delay covers, in seconds. Undefined: there are no valid timings, so nothing is fenced. */
@@ -57,7 +57,7 @@ export interface CrmWord {
 /** The write of the CRM's part of Cluster.status. Undefined when nothing has changed. */
 export function clusterStatusWrite(
   cluster: Cluster,
-  { leader, disarm, awaited, unrecoverable, quorate }: CrmWord,
+  { leader, disarm, awaited, unrecoverable, quorate }: CrmStatus,
   wall: string,
 ): Write | undefined {
   const before = findCondition(cluster, ARMED);

@@ -3,7 +3,7 @@ import { CLUSTER_NODES, type FenceRecord, HA_RESOURCES, MANAGERS } from "../../c
 import { applyStatus, identityOf, rfc3339, type Write } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { type Moment, wallAt } from "../runtime/index.ts";
-import { type CrmWord, clusterStatusWrite } from "./cluster-status.ts";
+import { type CrmStatus, clusterStatusWrite } from "./cluster-status.ts";
 import { rebind } from "./guest-status.ts";
 import { lifecycleWrite } from "./lifecycle-writes.ts";
 import { uidOf } from "./migration-verdict.ts";
@@ -29,7 +29,7 @@ export interface Known {
   /** What proved each fence of this leadership, by node. Kept from the moment the Lease is taken until the fence is on record. */
   readonly fences: ReadonlyMap<string, ProvenFence>;
   /** What the CRM says of itself in Cluster.status, with this disarm record. */
-  readonly word: (disarm: DisarmRecord | undefined) => CrmWord;
+  readonly word: (disarm: DisarmRecord | undefined) => CrmStatus;
 }
 
 type Now = Pick<Moment, "elapsedMs" | "wallMs">;

@@ -82,7 +82,7 @@ export interface ClusterStatusInput {
   readonly watchdog: WatchdogTimeouts | undefined;
   readonly override: OverrideState;
   readonly adoption: Adoption;
-  /** See `QDeviceWish.held`. */
+  /** See `DesiredQDevice.held`. */
   readonly qdeviceHeld?: string | undefined;
   /** Only while the key is lost. */
   readonly keyRecipient?: string | undefined;

@@ -18,10 +18,10 @@ import { gatherKeys } from "./corosync-key.ts";
 import { describePair } from "./deaf-pairs.ts";
 import { HostNames, hostNamesOf, type Resolve, resolveHere } from "./host-names.ts";
 import { IN_USE_LABEL, isInUse } from "./in-use.ts";
-import { look, type Memory, type ViewFacts } from "./look.ts";
 import { planMembership, type View } from "./plan.ts";
 import { holds } from "./quiet-plans.ts";
 import { quorumTurn } from "./quorum-news.ts";
+import { buildView, type Memory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
 /** The ages of Leases are checked this often. Changes of objects are taken up at once. */
@@ -105,7 +105,7 @@ export function planNamespace(
   const label = labelWork(snapshot);
   if (clusters.length === 0 && nodes.length === 0) return { work: label };
 
-  const seen = look(snapshot, before, now, facts, releaseNamespace);
+  const seen = buildView(snapshot, before, now, facts, releaseNamespace);
   if ("needs" in seen) return seen;
   if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, lookAgainMs: 0 };
   const { view } = seen;

@@ -5,7 +5,7 @@ import { addressFamily, chooseAddress, type LinkAnswer } from "./addresses.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
 import type { NodeIds } from "./node-ids.ts";
 import type { Problem } from "./problem.ts";
-import type { QDeviceWish } from "./qdevice.ts";
+import type { DesiredQDevice } from "./qdevice.ts";
 import type { Desired, DesiredLink, DesiredNode } from "./rollout-types.ts";
 
 /** What is known of a node beside its object. */
@@ -32,7 +32,7 @@ export interface DesiredInput {
   readonly timingsProblem?: string;
   /** spec.quorumOverride is set and has not expired. */
   readonly overrideActive: boolean;
-  readonly qdevice?: QDeviceWish | undefined;
+  readonly qdevice?: DesiredQDevice | undefined;
   /** Fingerprint of the key that was made for a rotation. */
   readonly nextKey?: string | undefined;
 }

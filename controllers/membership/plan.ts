@@ -21,10 +21,10 @@ import { clusterStatus, type OverrideState, secondClusterStatus } from "./cluste
 import { formerNodesOf, normalize, type VotingConfig } from "./corosync-config.ts";
 import type { LastingPair } from "./deaf-pairs.ts";
 import { type DesiredOutput, desiredFrom, type NodeFacts } from "./desired.ts";
+import { desiredQDevice } from "./desired-qdevice.ts";
 import { type NodeIds, nodeIdsOf } from "./node-ids.ts";
 import { nodeStatus, nodeStatusWithoutCluster } from "./node-status.ts";
 import type { Problem } from "./problem.ts";
-import { qdeviceWish } from "./qdevice-wish.ts";
 import { type RemovalFacts, removalFacts } from "./removal.ts";
 import { type Agreement, agree } from "./reports.ts";
 import { type Decision, decideRollout } from "./rollout.ts";
@@ -109,7 +109,7 @@ export function planMembership(view: View): Plan {
     resolved: view.resolved,
     ...(timingsProblem === undefined ? {} : { timingsProblem }),
     overrideActive: override === "Active",
-    qdevice: qdeviceWish({ ...view, cluster, current: view.published?.config, qnetd: view.qnetd }),
+    qdevice: desiredQDevice({ ...view, cluster, current: view.published?.config, qnetd: view.qnetd }),
     nextKey: view.nextKey,
   });
   const decision = ofCluster(held ? adopting(held, takes) : decide(view, output, agreement), cluster, view);

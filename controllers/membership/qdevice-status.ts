@@ -12,7 +12,7 @@ export interface QDeviceView {
   readonly published: Published | undefined;
   readonly agreement: Agreement | undefined;
   readonly decision: Decision;
-  /** See `QDeviceWish.held`. */
+  /** See `DesiredQDevice.held`. */
   readonly qdeviceHeld?: string | undefined;
 }
 

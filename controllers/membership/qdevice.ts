@@ -1,7 +1,7 @@
 import type { ConfigNode, ConfigQDevice } from "./corosync-config.ts";
 
 /** The user's settings of the QDevice. */
-export interface QDeviceWish {
+export interface DesiredQDevice {
   /** Absent: it is not known where the qnetd in Kubernetes is. */
   readonly host?: string;
   readonly port: number;
@@ -19,7 +19,7 @@ export interface QDeviceProblem {
 }
 
 /** The QDevice for these nodes. Its votes depend on the number of nodes. */
-export function deviceFor(wish: QDeviceWish, nodes: readonly ConfigNode[]): ConfigQDevice | QDeviceProblem {
+export function deviceFor(wish: DesiredQDevice, nodes: readonly ConfigNode[]): ConfigQDevice | QDeviceProblem {
   const { host, port, tieBreaker } = wish;
   const odd = nodes.length % 2 === 1;
   const algorithm = wish.algorithm ?? (odd ? "lms" : "ffsplit");

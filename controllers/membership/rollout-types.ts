@@ -1,7 +1,7 @@
 /** Input and memory of the rollout plan. */
 import type { WantedKey } from "../../crds/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
-import type { QDeviceWish } from "./qdevice.ts";
+import type { DesiredQDevice } from "./qdevice.ts";
 
 /** The published configuration, and what must survive a restart of the controllers. */
 export interface Published {
@@ -48,7 +48,7 @@ export interface Desired {
   readonly nodes: readonly DesiredNode[];
   /** A ClusterNode that has no id yet, so that it is not among the nodes. */
   readonly unnumbered?: string;
-  readonly qdevice?: QDeviceWish;
+  readonly qdevice?: DesiredQDevice;
   readonly override?: { readonly expectedVotes: number };
   /** Why the settings of the whole cluster cannot be rolled out. Nodes can still join and leave. */
   readonly settingsHeld?: string;

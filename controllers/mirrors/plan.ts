@@ -25,7 +25,7 @@ import { findingsOf } from "./conditions.ts";
 import { isHandingOver } from "./order.ts";
 import type { Progress } from "./progress.ts";
 import { advance, begin, isOpen, refusedByApi, summary } from "./promotions.ts";
-import { type Given, nextStatus, type Wish } from "./record.ts";
+import { type Given, nextStatus, type PromotionRequest } from "./record.ts";
 import { guestOf, type Site } from "./site.ts";
 import { FINALIZER, peerStatus, planMirror } from "./summaries.ts";
 import { forcedStop, replacing, startRequest, wasStarted } from "./take-over.ts";
@@ -43,7 +43,7 @@ export function planSite(
   { promotions, config }: Pick<Snapshot, "promotions" | "config">,
   found: Found,
 ): Work {
-  const progress = new Map<string, { readonly wish: Wish; readonly writes: readonly Work[] }>();
+  const progress = new Map<string, { readonly wish: PromotionRequest; readonly writes: readonly Work[] }>();
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)

@@ -2,7 +2,7 @@
 import type { GuestMirror, PromotedGuest, Promotion } from "../../crds/index.ts";
 import type { Write } from "../../kube/index.ts";
 import type { Work } from "../runtime/index.ts";
-import type { Wish } from "./record.ts";
+import type { PromotionRequest } from "./record.ts";
 import type { Site } from "./site.ts";
 
 /** A Promotion that was applied before its guests arrived must not lie in wait. Nor does one guest hold up the others for longer. */
@@ -16,7 +16,7 @@ export interface Turn {
 
 export interface Progress {
   readonly entry: PromotedGuest;
-  readonly wish?: Wish;
+  readonly wish?: PromotionRequest;
   /** To be written before the record. */
   readonly writes?: readonly Write[];
   /** After `writes`. A refusal of these does not fail the promotion. */

@@ -20,7 +20,7 @@ import { type Facts, isTie, roleOf, type Standing, step } from "./step.ts";
 import { copiedDefinition, isUntouched } from "./take-over.ts";
 
 /** What the open Promotion of a guest asks of its record. */
-export interface Wish {
+export interface PromotionRequest {
   /** Uid of a planned one that waits for the peer. */
   readonly request?: string;
   /** The peer is to send what it has, but not to stop the guest yet. */
@@ -39,7 +39,7 @@ export interface Wish {
 }
 
 export interface Given {
-  readonly wish: Wish;
+  readonly wish: PromotionRequest;
   /** Read with quorum after the record. */
   readonly leases: readonly Lease[] | undefined;
   /** For a standby that has none. */
@@ -59,11 +59,11 @@ export function awaitsRest({ status }: GuestMirror): boolean {
 }
 
 /** An answer to this was given after the last restore, boot of a host and promotion. */
-export function contactRequest(site: Site, epoch: number, wish: Wish): string {
+export function contactRequest(site: Site, epoch: number, wish: PromotionRequest): string {
   return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, wish.unplanned])).slice(0, 12);
 }
 
-export function isFresh(site: Site, { status }: GuestMirror, wish: Wish): boolean {
+export function isFresh(site: Site, { status }: GuestMirror, wish: PromotionRequest): boolean {
   return !isRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, wish);
 }
 

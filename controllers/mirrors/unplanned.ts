@@ -2,7 +2,7 @@
 import type { PromotedGuest } from "../../crds/index.ts";
 import { tooOld } from "./preflight.ts";
 import { type Case, failed, now, PATIENCE_MS, type Progress } from "./progress.ts";
-import { contactRequest, isFresh, type Wish } from "./record.ts";
+import { contactRequest, isFresh, type PromotionRequest } from "./record.ts";
 import { heldOf, isConnected, peerOf } from "./site.ts";
 import { definitionOrWhy } from "./take-over.ts";
 
@@ -58,7 +58,11 @@ export function seize(asked: Case): Progress {
 }
 
 /** Without a statement, the peer counts as off only if it has not answered at all, and no connection with it is left. */
-function unconfirmed({ site, record, entry }: Case, wish: Wish, waitedMs: number): PromotedGuest | undefined {
+function unconfirmed(
+  { site, record, entry }: Case,
+  wish: PromotionRequest,
+  waitedMs: number,
+): PromotedGuest | undefined {
   const { epoch = 0, peerAlive } = record.status ?? {};
   const isAlive = entry.reason === "PeerAlive" || peerAlive === contactRequest(site, epoch, wish);
   const alive = `agents of the peer answer, so its hosts are on, and the guest may run there. ClusterPeer "${record.spec.peerName}" shows why they report nothing`;

@@ -1,9 +1,9 @@
 /** The work that a plan asks for, as data. */
 
 import {
+  type EventInput,
   type EventRecorder,
   ForbiddenError,
-  type Happening,
   InvalidError,
   type KubeApi,
   type Write,
@@ -25,7 +25,7 @@ interface News {
   readonly details: Readonly<Record<string, unknown>>;
   readonly level: "info" | "warn";
   /** The object of the event. Without it, the event only goes to the log. */
-  readonly event?: Omit<Happening, "note">;
+  readonly event?: Omit<EventInput, "note">;
 }
 
 /** A part that could not be planned. It counts as a failed write. */
@@ -64,7 +64,7 @@ export const NOTHING: Work = inOrder();
 
 export function tell(
   note: string,
-  event?: Omit<Happening, "note">,
+  event?: Omit<EventInput, "note">,
   details: News["details"] = {},
   level: News["level"] = event?.type === "Warning" ? "warn" : "info",
 ): Work {

@@ -3,7 +3,7 @@ import koffi, { type TypeObject } from "koffi";
 import { CorosyncError, LibraryMissing } from "./errors.ts";
 
 /** A complete answer of corosync. */
-export interface QuorumWord {
+export interface QuorumState {
   nodeId: number;
   /** `<representative>.<sequence>` in hexadecimal, as corosync-quorumtool writes it: another one after every change of the membership. */
   ringId: string;
@@ -23,7 +23,7 @@ export interface QuorumLibrary {
    * One question. It waits as long as corosync is frozen, and there must be only one at a time.
    * @throws CorosyncError: no answer; LibraryMissing: it never will answer on this host
    */
-  ask(): Promise<QuorumWord>;
+  ask(): Promise<QuorumState>;
 }
 
 const OK = 1;
@@ -147,9 +147,9 @@ interface Connection {
 
 class Conversation implements QuorumLibrary {
   #connection: Connection | undefined;
-  #members: { of: string; asked: number; list: QuorumWord["members"] } | undefined;
+  #members: { of: string; asked: number; list: QuorumState["members"] } | undefined;
 
-  async ask(): Promise<QuorumWord> {
+  async ask(): Promise<QuorumState> {
     const library = loadQuorumLibrary();
     try {
       this.#connection ??= await connect(library);
@@ -180,12 +180,12 @@ class Conversation implements QuorumLibrary {
     }
   }
 
-  async #membersOf(library: Bindings, votes: bigint, said: Notification, own: Info): Promise<QuorumWord["members"]> {
+  async #membersOf(library: Bindings, votes: bigint, said: Notification, own: Info): Promise<QuorumState["members"]> {
     const of = JSON.stringify([said, { ...own }]);
     const known = this.#members;
     if (known?.of === of && ++known.asked < MEMBERS_EVERY) return known.list;
     const hasQdevice = (own.flags & QDEVICE.registered) !== 0;
-    const list: QuorumWord["members"] = [];
+    const list: QuorumState["members"] = [];
     for (const nodeId of [...said.members].sort((a, b) => a - b)) {
       const { nodeVotes, flags } = nodeId === own.nodeId ? own : await info(library, votes, nodeId);
       list.push({ nodeId, votes: nodeVotes, ...(hasQdevice ? { qdevice: registration(flags) } : {}) });

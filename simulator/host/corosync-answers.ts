@@ -1,11 +1,11 @@
 /** The answers of a simulated corosync, in the form of its library and its programs. */
-import type { CmapEntries, LinkTraffic, QuorumWord } from "../../keeper/index.ts";
+import type { CmapEntries, LinkTraffic, QuorumState } from "../../keeper/index.ts";
 import { type Corosync, consensusOf, tokenOf } from "../corosync.ts";
 
 const ANSWERED_WITHIN_MS = 1000;
 
 /** @returns undefined where it does not run, or is in no ring yet */
-export function quorumWord(corosync: Corosync, host: string): QuorumWord | undefined {
+export function quorumState(corosync: Corosync, host: string): QuorumState | undefined {
   const loaded = corosync.loaded(host);
   const self = loaded?.config.nodes.find(({ name }) => name === host);
   if (loaded === undefined || self === undefined) return undefined;
@@ -89,7 +89,7 @@ export function cmapEntries(corosync: Corosync, host: string): CmapEntries {
 }
 
 /** As `corosync-quorumtool -s -i` writes it. */
-export function quorumText(word: QuorumWord): string {
+export function quorumText(word: QuorumState): string {
   const { nodeId, ringId, quorate, members, votes, flags, qdeviceVotes } = word;
   const row = (id: number, count: number, rest: string) =>
     `${String(id).padStart(10)} ${String(count).padStart(10)} ${rest}\n`;

@@ -8,7 +8,7 @@ import {
   POLL_MS,
   type Proof,
   parseConfig,
-  type QuorumWord,
+  type QuorumState,
   Refused,
   type Reply,
   type Request,
@@ -33,7 +33,7 @@ export interface KeeperUnitParts {
   /** Stands still with the host. */
   readonly register: (process: Process) => void;
   /** Corosync's answers; it does not answer while it is frozen. */
-  readonly ask: () => Promise<QuorumWord>;
+  readonly ask: () => Promise<QuorumState>;
   readonly traffic: () => LinkTraffic;
   readonly maps: () => CmapEntries;
   /** Joins or leaves the group of vacant hosts. @returns the ids of those in this host's ring */

@@ -17,7 +17,7 @@ import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { agentParts, type SimulatedGuests } from "./agent-parts.ts";
-import { cmapEntries, linkTraffic, quorumWord, vacantIds } from "./corosync-answers.ts";
+import { cmapEntries, linkTraffic, quorumState, vacantIds } from "./corosync-answers.ts";
 import { Disk } from "./disk.ts";
 import type { FenceDevices } from "./fence-device.ts";
 import { KeeperUnit } from "./keeper-unit.ts";
@@ -332,7 +332,7 @@ export class SimulatedNode {
   /** As its library: who asks one that stands still waits. */
   async #askCorosync() {
     const { corosync, name, seams } = this.#parts;
-    const word = quorumWord(corosync, name);
+    const word = quorumState(corosync, name);
     if (word === undefined) throw new Error("it does not run");
     return seams.corosync?.(word, name) ?? word;
   }

@@ -16,7 +16,7 @@ import type { Process } from "../process.ts";
 import { piecesOn } from "../protection/pieces.ts";
 import type { Repository } from "../protection/repository.ts";
 import { spawnRestic } from "../protection/restic.ts";
-import { cmapEntries, mapText, quorumText, quorumWord } from "./corosync-answers.ts";
+import { cmapEntries, mapText, quorumState, quorumText } from "./corosync-answers.ts";
 import type { Disk } from "./disk.ts";
 import { foldersOn } from "./disk-folders.ts";
 import { FENCE_AGENT, type FenceDevices } from "./fence-device.ts";
@@ -112,7 +112,7 @@ export class SimulatedHost implements Host {
 
   #do(command: string, args: readonly string[]): { stdout?: string; exitCode?: number } {
     const { corosync, disk, name, reloadRing } = this.#parts;
-    const word = quorumWord(corosync, name);
+    const word = quorumState(corosync, name);
     switch (command) {
       case "systemctl":
         return this.#systemctl(

@@ -2,7 +2,7 @@ import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { GuestKey, GuestProcess, Held, LetGo, Quiescer } from "../driver.ts";
+import type { GuestKey, GuestProcess, Held, Quiescer, ReleaseHold } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { lxc, lxcState } from "./lxc.ts";
 import { type ContainerSpec, folderOf } from "./shape.ts";
@@ -24,7 +24,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
     this.#hasEnded = hasEnded;
   }
 
-  async hold(guest: GuestProcess, level: "Freeze" | "Pause"): Promise<LetGo> {
+  async hold(guest: GuestProcess, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const endTurn = await this.#turns.take(guestId(guest));
     try {
       if (!(await this.#hasEnded(guest))) {
@@ -62,7 +62,7 @@ export class Freezer implements Quiescer<ContainerSpec> {
     });
   }
 
-  #frozen(guest: GuestProcess, level: "Freeze" | "Pause", endTurn: () => void): LetGo {
+  #frozen(guest: GuestProcess, level: "Freeze" | "Pause", endTurn: () => void): ReleaseHold {
     const sinceMs = this.#clock.elapsedMs();
     const heldMs = () => Math.round(this.#clock.elapsedMs() - sinceMs);
     const limitMs = (level === "Pause" && this.#limits.get(guestId(guest))) || LIMIT_MS;

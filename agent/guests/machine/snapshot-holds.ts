@@ -1,7 +1,7 @@
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import type { GuestKey, Held, LetGo, Quiescer } from "../driver.ts";
+import type { GuestKey, Held, Quiescer, ReleaseHold } from "../driver.ts";
 import { guestId } from "../names.ts";
 import { type ConnectAgent, Freezes } from "./freezes.ts";
 import { migrationEnd } from "./migration-marks.ts";
@@ -39,7 +39,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
     this.#freezes = new Freezes(options.host, options.clock, connectAgent);
   }
 
-  async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<LetGo> {
+  async hold(guest: Machine, level: "Freeze" | "Pause"): Promise<ReleaseHold> {
     const endTurn = await this.#turns.take(guestId(guest));
     const hold: Hold = { frozen: false, paused: false, notes: [] };
     const release = () => this.#release(guest, hold).finally(endTurn);
@@ -100,7 +100,7 @@ export class SnapshotHolds implements Quiescer<MachineSpec> {
   }
 
   /** As a hold of level `Pause`, but the machine runs on and answers on its network. Only its writes wait. */
-  async holdWrites(guest: GuestKey): Promise<LetGo> {
+  async holdWrites(guest: GuestKey): Promise<ReleaseHold> {
     const endTurn = await this.#turns.take(guestId(guest));
     const sinceMs = this.#clock.elapsedMs();
     const done = new AbortController();

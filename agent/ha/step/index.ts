@@ -1,4 +1,4 @@
-export { judgeLease, type LeasePast, type LeaseSeen, type LeaseWord } from "./lease-past.ts";
+export { judgeLease, type LeasePast, type LeaseSeen, type LeaseVerdict } from "./lease-past.ts";
 export { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep, requestShutdown } from "./lrm-step.ts";
 export {
   type GuestFact,
@@ -6,7 +6,7 @@ export {
   mayStart,
 } from "./may-start.ts";
 export type { LrmPolicy } from "./policy.ts";
-export { hearPeers, isReplaced, type PeerWord, type Replacement } from "./replaced.ts";
+export { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./replaced.ts";
 export { choosePlan } from "./shutdown.ts";
 export { type ReturnFacts, returnWaitsFor } from "./store-return.ts";
 export { runsForCertainOn } from "./stray.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts";
-import { hearPeers, isReplaced, type PeerWord, type Replacement } from "./replaced.ts";
+import { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./replaced.ts";
 import type { LrmGuestView, LrmState, LrmView } from "./types.ts";
 
 const web: LrmGuestView = {
@@ -85,7 +85,7 @@ describe("a host without quorum that others have replaced", () => {
 describe("whether others have quorum without this host", () => {
   const lacks = { node: "n2", membership: "without this host" } as const;
   /** @param words what is read each half second, without the beats, which change each time */
-  const heard = (words: readonly (readonly Omit<PeerWord, "beat">[])[], renews = true) =>
+  const heard = (words: readonly (readonly Omit<PeerMembership, "beat">[])[], renews = true) =>
     words.reduce<Replacement | undefined>(
       (known, each, index) =>
         hearPeers(

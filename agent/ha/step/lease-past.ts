@@ -27,9 +27,9 @@ export interface LeaseSeen {
  * - `taken`: somebody else has a later epoch, or had one.
  * - `wentBack`: it is older than what this boot wrote, so the store went back in time.
  */
-export type LeaseWord = "known" | "missing" | "taken" | "wentBack";
+export type LeaseVerdict = "known" | "missing" | "taken" | "wentBack";
 
-export function judgeLease(past: LeasePast | undefined, seen: LeaseSeen | undefined): LeaseWord {
+export function judgeLease(past: LeasePast | undefined, seen: LeaseSeen | undefined): LeaseVerdict {
   if (seen === undefined) return "missing";
   if (past === undefined) return "known";
   if (seen.epoch < past.epoch) return "wentBack";

@@ -2,7 +2,7 @@
 import type { Milliseconds } from "./types.ts";
 
 /** What the agent of another node said last. */
-export interface PeerWord {
+export interface PeerMembership {
   readonly node: string;
   /** Changes with every renewal. */
   readonly beat: string;
@@ -31,7 +31,11 @@ const AFTER_A_CUT: Milliseconds = 4_000;
 const AFTER_SILENCE: Milliseconds = 10_000;
 
 /** Takes in what was just read. @param before undefined: this host had quorum until now */
-export function hearPeers(before: Replacement | undefined, words: readonly PeerWord[], now: Milliseconds): Replacement {
+export function hearPeers(
+  before: Replacement | undefined,
+  words: readonly PeerMembership[],
+  now: Milliseconds,
+): Replacement {
   const old = before !== undefined && now - before.readAt <= FRESH ? before : undefined;
   const heard = new Map(old?.heard);
   for (const { node, beat } of words) {

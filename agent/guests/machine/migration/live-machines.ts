@@ -1,7 +1,7 @@
 import type { Clock } from "../../../../lib/clock.ts";
 import type { Host } from "../../../host/index.ts";
 import type { VolumeId, VolumeRef } from "../../../storage/index.ts";
-import type { GuestKey, GuestProcess, GuestStatus, LetGo } from "../../driver.ts";
+import type { GuestKey, GuestProcess, GuestStatus, ReleaseHold } from "../../driver.ts";
 import { guestId } from "../../names.ts";
 import { markMigration, migrationEnd } from "../migration-marks.ts";
 import type { OpenLine } from "../monitors.ts";
@@ -81,7 +81,7 @@ export class LiveMachines {
   }
 
   /** See `SnapshotHolds.holdWrites`. */
-  holdWrites(key: GuestKey): Promise<LetGo> {
+  holdWrites(key: GuestKey): Promise<ReleaseHold> {
     return this.#parts.holds.holdWrites(key);
   }
 

@@ -16,11 +16,11 @@ import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
 
-/** What the last look at a namespace found. Durations are measured with it. It is lost with the leadership, and then they start again. */
+/** What the last reconcile of a namespace found. Durations are measured with it. It is lost with the leadership, and then they start again. */
 export interface Memory {
   readonly published: string;
   readonly publishedSinceMs: number;
-  /** A member that could load it and has not, and since when each look has found that. The time of a host that was away begins when it is back. */
+  /** A member that could load it and has not, and since when each reconcile has found that. The time of a host that was away begins when it is back. */
   readonly behind?: { readonly node: string; readonly sinceMs: number };
   readonly agentsSinceMs: number | undefined;
   /** Names of the ClusterNodes. */
@@ -49,19 +49,19 @@ export interface ViewFacts extends KeyFacts {
   readonly qnetd: Qnetd;
 }
 
-export type Look =
+export type ViewResult =
   | { readonly needs: readonly (keyof ViewFacts)[] }
   /** To be done before anything is planned. */
   | { readonly first: Work; readonly memory: Memory }
   | { readonly view: View; readonly memory: Memory };
 
-export function look(
+export function buildView(
   snapshot: Snapshot,
   before: Memory | undefined,
   now: Moment,
   facts: Partial<ViewFacts>,
   releaseNamespace: string,
-): Look {
+): ViewResult {
   const { nodes, clusters, guests, resources, jobs, config } = snapshot;
   const agents = snapshot.agents();
   let memory = remember(snapshot, agents, before, now.elapsedMs);
@@ -126,7 +126,7 @@ function lookForKey(
   nowMs: number,
   facts: Partial<KeyFacts>,
   releaseNamespace: string,
-): Exclude<Look, { view: View }> | { readonly memory: Memory; readonly obstacle: QuorateError | undefined } {
+): Exclude<ViewResult, { view: View }> | { readonly memory: Memory; readonly obstacle: QuorateError | undefined } {
   const { clusters, nodes, namespace } = snapshot;
   const cluster = theCluster(clusters, published?.cluster) ?? theCluster(clusters, undefined);
   const wanted = published?.key;

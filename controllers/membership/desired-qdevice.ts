@@ -2,12 +2,12 @@
 import type { Cluster, ClusterNode, Guest } from "../../crds/index.ts";
 import type { Qnetd } from "../qdevice/index.ts";
 import type { CorosyncConfig } from "./corosync-config.ts";
-import type { QDeviceWish } from "./qdevice.ts";
+import type { DesiredQDevice } from "./qdevice.ts";
 
 const ALGORITHMS = { FFSplit: "ffsplit", LMS: "lms" } as const;
 const FROM_INSIDE = "and a vote from inside is lost with its host; use a server outside, or managed: true";
 
-export interface WishInput {
+export interface QDeviceInput {
   readonly cluster: Cluster;
   readonly nodes: readonly ClusterNode[];
   readonly guests: readonly Pick<Guest, "metadata">[];
@@ -17,7 +17,7 @@ export interface WishInput {
   readonly qnetd: Qnetd | undefined;
 }
 
-export function qdeviceWish(input: WishInput): QDeviceWish | undefined {
+export function desiredQDevice(input: QDeviceInput): DesiredQDevice | undefined {
   const { qdevice } = input.cluster.spec;
   if (qdevice === undefined) return undefined;
   const { current, qnetd } = input;
@@ -34,7 +34,7 @@ export function qdeviceWish(input: WishInput): QDeviceWish | undefined {
   };
 }
 
-function obstacle({ nodes, guests, qnetd, current }: WishInput, host: string | undefined): string | undefined {
+function obstacle({ nodes, guests, qnetd, current }: QDeviceInput, host: string | undefined): string | undefined {
   if (qnetd?.problem !== undefined) return qnetd.problem;
   const isMember = ({ metadata, status }: ClusterNode) =>
     metadata.name === host || status?.addresses?.some(({ address }) => address.split("/")[0] === host);
