@@ -62,8 +62,10 @@ export async function ensureGuestImages(progress: Progress): Promise<string> {
       const out = join(work, "out");
       mkdirSync(out);
       await buildKernel(work, {
-        ...{ debianPackage: KERNEL, modules: MODULES },
-        ...{ kernel: join(out, GUEST_IMAGES.kernel), initrd: join(out, GUEST_IMAGES.initrd) },
+        debianPackage: KERNEL,
+        modules: MODULES,
+        kernel: join(out, GUEST_IMAGES.kernel),
+        initrd: join(out, GUEST_IMAGES.initrd),
       });
       await buildRoot(work, out, witness);
       renameSync(out, folder);

@@ -39,9 +39,21 @@ export async function describeLab(lab: Lab): Promise<string> {
 const PLAIN = {
   style: { head: [], border: [], "padding-left": 0, "padding-right": 2 },
   chars: {
-    ...{ top: "", "top-mid": "", "top-left": "", "top-right": "", mid: "", "left-mid": "", "mid-mid": "" },
-    ...{ "right-mid": "", bottom: "", "bottom-mid": "", "bottom-left": "", "bottom-right": "" },
-    ...{ left: "", right: "", middle: "" },
+    top: "",
+    "top-mid": "",
+    "top-left": "",
+    "top-right": "",
+    mid: "",
+    "left-mid": "",
+    "mid-mid": "",
+    "right-mid": "",
+    bottom: "",
+    "bottom-mid": "",
+    "bottom-left": "",
+    "bottom-right": "",
+    left: "",
+    right: "",
+    middle: "",
   },
 };
 

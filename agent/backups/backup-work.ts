@@ -248,7 +248,9 @@ async function guestOf({ client, namespace }: BackupParts, { spec: { guestName: 
 function manifestsOf({ caches }: BackupParts, guest: Guest): object {
   const { name } = guest.metadata;
   const plain = (kind: string, { metadata, spec }: KubeObject & { spec: object }, annotations = {}) => ({
-    ...{ apiVersion: API_VERSION, kind, spec },
+    apiVersion: API_VERSION,
+    kind,
+    spec,
     metadata: { name: metadata.name, labels: metadata.labels, annotations: { ...notesOf(metadata), ...annotations } },
   });
   const mirror = { [MIRROR_ANNOTATION]: guest.metadata.annotations?.[MIRROR_ANNOTATION] };

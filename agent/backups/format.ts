@@ -203,7 +203,12 @@ export function backupOf(snapshot: ResticSnapshot): StoredBackup | undefined {
     format === FILES_FORMAT ? hasAllFiles(Number(value("files")), summary) : isAsPlanned(counts, summary);
   const isWhole = !tags.includes("repaired") && (format > FILES_FORMAT || isCounted);
   return {
-    ...{ id, namespace, name, format, guest: hostname.replace(/\..*/, ""), uid: value("uid") ?? "" },
+    id,
+    namespace,
+    name,
+    format,
+    guest: hostname.replace(/\..*/, ""),
+    uid: value("uid") ?? "",
     cluster: value("cluster"),
     ...(value("instance") !== undefined && { instance: value("instance") }),
     policy: value("policy"),

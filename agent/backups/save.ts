@@ -221,7 +221,10 @@ async function stage({ host, signal }: Restic, order: SaveOrder, volumes: readon
 
 function indexOf(volumes: readonly Volume[], generation: number): BackupIndex {
   const described = volumes.map(({ name, sizeBytes, pieceBytes, disk: { version }, generations }) => ({
-    ...{ name, sizeBytes, pieceBytes, version },
+    name,
+    sizeBytes,
+    pieceBytes,
+    version,
     pieces: toRuns(generations),
   }));
   return { format: FORMAT, generation, volumes: described };

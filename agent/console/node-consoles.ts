@@ -28,7 +28,12 @@ export function nodeConsoles(
     reports: () => inventory.storages,
   });
   return new ConsoleSessions({
-    ...{ client, clock, log, namespace, node, random },
+    client,
+    clock,
+    log,
+    namespace,
+    node,
+    random,
     // The relay is in the namespace of the release, as the keys are.
     relayNamespace: () => caches.corosyncConfig()?.data?.[KEYS_NAMESPACE],
     guest: (name) => caches.guest(name),

@@ -31,7 +31,10 @@ export function guestDefinition(guest: Guest, namespace: string): GuestDefinitio
   const root = { needsInit: container?.config === undefined, isNewSystem: guest.spec.source === undefined };
   const volumes = volumesOf(guest).map(
     ({ name: volume, storageName: storage, size, bootOrder, bus, image, mountPath, limits }) => ({
-      ...{ vmid, volume, storage, sizeBytes: volumeBytes(size) },
+      vmid,
+      volume,
+      storage,
+      sizeBytes: volumeBytes(size),
       ...(bootOrder === undefined ? {} : { bootOrder }),
       ...(bus === undefined ? {} : { bus }),
       ...(image === undefined ? {} : { image }),

@@ -353,8 +353,12 @@ export class GuestWatch {
     const told = this.#isFresh() ? this.#told.get(name) : undefined;
     const isPaused = this.#askedAt - (this.#pausedAt.get(name) ?? Infinity) > PAUSED_MS;
     const facts = {
-      ...{ node, state, message: told?.message, fault: told?.fault ?? (running && isPaused ? PAUSED : undefined) },
-      ...{ conflict: drivers.conflict(guest), startProblem: health?.startProblem(name) },
+      node,
+      state,
+      message: told?.message,
+      fault: told?.fault ?? (running && isPaused ? PAUSED : undefined),
+      conflict: drivers.conflict(guest),
+      startProblem: health?.startProblem(name),
       ...(running ? health?.of(guest) : {}),
     };
     // Each node writes as another field manager, so what an earlier one wrote goes only when it is written over.

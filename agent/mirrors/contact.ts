@@ -109,7 +109,8 @@ export class Contact {
       ? (this.#failure ?? this.exchange.refusal ?? ofLinks)
       : (ofLinks ?? (peer.spec.addresses?.length ? undefined : waits));
     const entry: PeerLink = {
-      ...{ name: node, connected },
+      name: node,
+      connected,
       ...(lastContactTime !== undefined && { lastContactTime }),
       ...(error !== undefined && failureOf(error)),
     };

@@ -60,7 +60,8 @@ export class NodeMirrors {
     this.#peers = watchOf(options, CLUSTER_PEERS, { onChange: wake });
     this.#mirrors = watchOf(options, GUEST_MIRRORS, { onChange: wake });
     this.#parts = {
-      ...{ ...options, log },
+      ...options,
+      log,
       mirrors: () => this.#mirrors.list(namespace),
       mirror: (name) => this.#mirrors.get(`${namespace}/${name}`),
       peer: (name) => this.#peers.get(`${namespace}/${name}`),

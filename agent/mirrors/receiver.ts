@@ -207,7 +207,13 @@ export class Receiver {
       throw new QuorateError("TargetNotReady", "its GuestMirror was replaced");
     };
     return {
-      ...{ host, clock, log, isMember: () => true, vmidOf: () => undefined, mayList: allows, mayReceive: allows },
+      host,
+      clock,
+      log,
+      isMember: () => true,
+      vmidOf: () => undefined,
+      mayList: allows,
+      mayReceive: allows,
       hasFileSystems: () => isContainer(grant.mirror),
       onChanged: () => this.#onChange(grant.vmid),
       storage: () => this.#room.within(sender, grant, volume),

@@ -225,7 +225,11 @@ export class Sender {
     // A volume that was added has no disk before the next start.
     const hasDisk = (volume: string) => guest.status?.volumes?.some(({ name }) => name === volume) === true;
     return {
-      ...{ job: ownerId(vmid, "mirror"), mirror: { epoch }, source: node, target, ...replication.surroundings(vmid) },
+      job: ownerId(vmid, "mirror"),
+      mirror: { epoch },
+      source: node,
+      target,
+      ...replication.surroundings(vmid),
       volumes: mirroredVolumes(mirror).filter(({ volume }) => hasDisk(volume) && nodeOfDisk(guest, volume) === node),
       ...(bandwidth !== undefined && why !== "Handover" && { bytesPerSecond: bytesOf(bandwidth) }),
       ...(settings && { retention: retentionOf({ spec: settings }) }),
@@ -242,7 +246,10 @@ export class Sender {
   async #record(mirror: GuestMirror, why: Why, success: ReplicationSuccess, beganMs: number): Promise<void> {
     const { metadata, status: { epoch = 0, vmid = 0, handover, settings, nextSyncTime, sent: before } = {} } = mirror;
     const sent: MirrorRun = {
-      ...{ epoch, snapshotName: success.snapshot, dataTime: rfc3339(success.createdAt * 1000), bytes: success.bytes },
+      epoch,
+      snapshotName: success.snapshot,
+      dataTime: rfc3339(success.createdAt * 1000),
+      bytes: success.bytes,
       full: success.volumes.some(({ kind }) => kind === "full"),
       milliseconds: Math.round(success.durationSeconds * 1000),
       ...(why === "Handover" && handover !== undefined && { handover }),

@@ -90,7 +90,10 @@ function override(guest: Guest): Work {
   if (Object.keys(change).length === 0) return NOTHING;
   return ifRefused(specWrite(guest, change), ({ message }) =>
     tell(`spec.template.overrides is not in effect; correct it: ${message}`.slice(0, MESSAGE_LENGTH), {
-      ...{ regarding: guest, type: "Warning", reason: "OverridesRefused", action: "Override" },
+      regarding: guest,
+      type: "Warning",
+      reason: "OverridesRefused",
+      action: "Override",
     }),
   );
 }

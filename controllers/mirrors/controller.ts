@@ -46,7 +46,10 @@ export function mirrorsController(client: Pick<KubeApi, "get" | "list" | "create
     name: "mirrors",
     retryWithinMs: 2_000,
     reads: {
-      ...{ peers: true, mirrors: true, guestMirrors: true, promotions: true },
+      peers: true,
+      mirrors: true,
+      guestMirrors: true,
+      promotions: true,
       clusters: (cluster) => JSON.stringify([cluster?.metadata.generation, cluster?.status?.conditions]),
       guests: saidByGuest,
       resources: (resource) =>
@@ -147,7 +150,10 @@ export function siteOf(
   );
   const ofAlive = snapshot.leases.filter(({ metadata }) => alive.some((node) => nodeLeaseName(node) === metadata.name));
   return {
-    ...{ ...snapshot, cluster, wallMs, alive },
+    ...snapshot,
+    cluster,
+    wallMs,
+    alive,
     mirrors: snapshot.mirrors.toSorted(byAge),
     guests: new Map(snapshot.guests.map((guest) => [guest.metadata.name, guest])),
     resources: new Map(snapshot.resources.map((resource) => [resource.metadata.name, resource])),

@@ -197,7 +197,10 @@ function showPromotion(site: Site, promotion: Promotion, guests: PromotedGuest[]
   const begins = promotion.spec.type === "Planned" && isHandingOver(site, guests);
   const handoverTime = was?.handoverTime ?? (begins ? now : undefined);
   const status = {
-    ...{ observedGeneration: metadata.generation, phase, guests, startTime: was?.startTime ?? now },
+    observedGeneration: metadata.generation,
+    phase,
+    guests,
+    startTime: was?.startTime ?? now,
     ...(handoverTime !== undefined && { handoverTime }),
     ...(phase !== "Running" && { completionTime: now }),
     conditions: conditionsOf([ready], was?.conditions, metadata.generation, now),

@@ -78,7 +78,10 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
   const { phase, epoch, handover } = standing;
   const status = {
     observedGeneration: record.metadata.generation,
-    ...{ role: roleOf(phase), phase, epoch, handover },
+    role: roleOf(phase),
+    phase,
+    epoch,
+    handover,
     guestUid: guest?.metadata.uid ?? was.guestUid,
     request: roleOf(phase) === "Standby" ? given.wish.request : undefined,
     catchUp: (roleOf(phase) === "Standby" && given.wish.isCatchingUp) || undefined,
@@ -127,7 +130,11 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const asked = contactRequest(site, epoch, wish);
   const isAdopted = guest?.status?.adoptedFrom !== undefined && epoch === 0;
   return {
-    ...{ peer, sent, isFirst, volumes: status.nodes ?? [], held },
+    peer,
+    sent,
+    isFirst,
+    volumes: status.nodes ?? [],
+    held,
     isFresh: hasAnswered,
     isAtRest: leases !== undefined && isGated && !isRestored(site) && (isOfAnother || isAtRest(metadata.name, leases)),
     hasGuest: guest !== undefined,

@@ -183,7 +183,9 @@ function withDisks(
   return {
     ...(!isBound && { nodeName: node }),
     // A volume's own lastNodeName would be this writer's, and no agent could remove it when the guest moves.
-    ...{ vmid, lastNodeName: node, volumes: [...here, ...others] },
+    vmid,
+    lastNodeName: node,
+    volumes: [...here, ...others],
     ...(adoptedFrom.length > 0 && { adoptedFrom }),
     ...(run > (status.run?.number ?? 0) && { run: { number: run } }),
     ...(hardware !== undefined &&

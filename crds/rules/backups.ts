@@ -95,5 +95,5 @@ export function inPhase<Phase extends string>(
     now,
   );
   const end = state === "Unknown" ? {} : { completionTime: now, progress: null };
-  return { phase, conditions: [ready], ...end, ...{ observedGeneration: metadata.generation } };
+  return { phase, conditions: [ready], ...end, observedGeneration: metadata.generation };
 }

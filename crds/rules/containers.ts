@@ -16,7 +16,8 @@ export function cloneOfContainer({
   ...rest
 }: GuestContainer): GuestContainer {
   const own = networks?.map(({ name, bridge, vlan, dhcp }) => ({
-    ...{ name, bridge },
+    name,
+    bridge,
     ...(vlan !== undefined && { vlan }),
     ...(dhcp !== undefined && { dhcp }),
   }));

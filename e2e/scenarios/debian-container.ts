@@ -20,7 +20,9 @@ export async function installContainer(lab: Lab): Promise<Installed> {
       { name: "data", storageName: "trees", size: "64Mi", mountPath: "/srv/data" },
     ],
     container: {
-      ...{ image: "debian-13-root", nesting: true, nameservers: ["10.6.2.254"] },
+      image: "debian-13-root",
+      nesting: true,
+      nameservers: ["10.6.2.254"],
       networks: [{ name: "eth0", bridge: "br0", gateway: "10.6.2.254" }],
       hostFolders: [{ name: "films", hostPath: FOLDER, mountPath: "/media/films", readOnly: true }],
     },

@@ -125,7 +125,9 @@ export function deletionScenarios(scene: () => Scene): void {
     await lab.kubectl(["create", "namespace", "lab"]);
     // As backup programs do: what the API server gave, and the status, are not restored.
     const items = backup.items.map(({ apiVersion, kind, spec, metadata: { name, namespace, annotations } }) => ({
-      ...{ apiVersion, kind, spec },
+      apiVersion,
+      kind,
+      spec,
       metadata: { name, namespace, annotations },
     }));
     await lab.kubectl(["create", "-f", "-"], { input: JSON.stringify({ apiVersion: "v1", kind: "List", items }) });

@@ -83,8 +83,10 @@ export async function ensureMachineImages(progress: Progress): Promise<MachineIm
       const out = join(work, "out");
       mkdirSync(out);
       const unpacked = await buildKernel(work, {
-        ...{ debianPackage: KERNEL, modules: BOOT_MODULES },
-        ...{ kernel: join(out, "vmlinux"), initrd: join(out, "initrd") },
+        debianPackage: KERNEL,
+        modules: BOOT_MODULES,
+        kernel: join(out, "vmlinux"),
+        initrd: join(out, "initrd"),
       });
       const root = join(work, "root");
       await bootstrapDebian(root, PACKAGES, CONTRIB);

@@ -38,13 +38,21 @@ export const START_LIMIT_MS = 300_000;
  */
 export async function joinCluster(machine: Machine, tokenMilliseconds: number): Promise<void> {
   const node = (nodeId: number, votes: number) => ({
-    ...{ name: `n${nodeId}`, nodeId, votes },
+    name: `n${nodeId}`,
+    nodeId,
+    votes,
     addresses: [{ link: 0, address: `10.9.0.${nodeId}` }],
   });
   const config = renderCorosync(
     {
-      ...{ clusterName: "machine", cipher: "aes256", hash: "sha256", tokenMilliseconds, realtime: true },
-      ...{ tokenCoefficientMilliseconds: 650, links: [{ number: 0, priority: 1 }], nodes: [node(1, 1), node(2, 2)] },
+      clusterName: "machine",
+      cipher: "aes256",
+      hash: "sha256",
+      tokenMilliseconds,
+      realtime: true,
+      tokenCoefficientMilliseconds: 650,
+      links: [{ number: 0, priority: 1 }],
+      nodes: [node(1, 1), node(2, 2)],
     },
     1,
   );

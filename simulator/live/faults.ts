@@ -28,7 +28,8 @@ function ofHost(who: string): Record<string, LiveFault> {
   const lasting = (op: string, seconds: number, more: object = {}): LiveFault => ({
     ops: [{ op, node, up: false }],
     ends: [{ op, node, up: true }],
-    ...{ seconds, ...more },
+    seconds,
+    ...more,
   });
   const agent = { ops: [{ op: "agent.kill", node }], ends: [{ op: "agent.ensure", node }] };
   return {
@@ -38,12 +39,17 @@ function ofHost(who: string): Record<string, LiveFault> {
     [`the ${who} loses its ring`]: lasting("node.ring", 50, { boots: true }),
     [`the ${who} shuts down`]: { ops: [{ op: "node.shutdown", node }], ends: on, seconds: 60, boots: true },
     [`the ${who} loses its pool`]: {
-      ...{ ops: [{ op: "pool.lose", node }], ends: [{ op: "pool.mend", node }] },
-      ...{ seconds: 130, boots: true },
+      ops: [{ op: "pool.lose", node }],
+      ends: [{ op: "pool.mend", node }],
+      seconds: 130,
+      boots: true,
     },
     [`the ${who}'s agent dies`]: { ...agent, seconds: 15 },
     [`the ${who}'s agent restarts without the API server`]: {
-      ...{ ops: [...agent.ops, api(false), ...agent.ends], ends: [api(true)], seconds: 30, lacksApi: true },
+      ops: [...agent.ops, api(false), ...agent.ends],
+      ends: [api(true)],
+      seconds: 30,
+      lacksApi: true,
     },
     [`the ${who}'s agent stalls`]: {
       ops: [{ op: "agent.freeze", node }],
@@ -51,7 +57,9 @@ function ofHost(who: string): Record<string, LiveFault> {
       seconds: 20,
     },
     [`the ${who} loses the API server`]: {
-      ...{ ops: [api(false, { nodes: [node], controllers: false })], ends: [api(true)], seconds: 30 },
+      ops: [api(false, { nodes: [node], controllers: false })],
+      ends: [api(true)],
+      seconds: 30,
     },
   };
 }
@@ -69,14 +77,20 @@ export function liveFaults(service: string): Record<string, LiveFault> {
     "the API server is away": { ops: [api(false)], ends: [api(true)], seconds: 40, lacksApi: true },
     "the target loses the API server, and the link for a while": {
       ops: [api(false, { nodes: ["$target"], controllers: false }), link(false)],
-      ...{ soon: [link(true)], ends: [api(true)], seconds: 30, lacksApi: true },
+      soon: [link(true)],
+      ends: [api(true)],
+      seconds: 30,
+      lacksApi: true,
     },
     "the leader dies": { ops: [leader] },
     "the leader dies after its next record": { ops: [{ ...leader, after: "setService" }] },
     "the Migration is deleted": { ops: [cancel] },
     "the Migration is deleted, and watches lag": { ops: [lag(1500), cancel], ends: [lag(0)], seconds: 20 },
     "the Migration is deleted, and the source loses power": {
-      ...{ ops: [cancel, power("$source", false)], ends: [power("$source", true)], seconds: 60, boots: true },
+      ops: [cancel, power("$source", false)],
+      ends: [power("$source", true)],
+      seconds: 60,
+      boots: true,
     },
     "the guest is stopped": { ops: [want("stopped")], ends: [want("started")], seconds: 20, boots: true },
     "HA is disarmed": { ops: [cancel, { op: "disarm" }], ends: [{ op: "arm" }], seconds: 25 },

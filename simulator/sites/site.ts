@@ -62,11 +62,18 @@ export class Site {
     this.#corosync = new Corosync(time, this.network, () => undefined);
     const nothing = () => undefined;
     const around = {
-      ...{ ...shared, api: this.api, network: this.network, corosync: this.#corosync, namespace: NAMESPACE },
+      ...shared,
+      api: this.api,
+      network: this.network,
+      corosync: this.#corosync,
+      namespace: NAMESPACE,
       ports: new Ports(this.network, time),
       fenceDevices: new FenceDevices(() => ({ power: true, powerOff: nothing })),
-      ...{ guestStarted: nothing, agentStarted: nothing, reloadRing: nothing },
-      ...{ capacity: { cpu: 8, memoryBytes: 2 ** 36 }, usage: () => DEFAULT_MEASURED },
+      guestStarted: nothing,
+      agentStarted: nothing,
+      reloadRing: nothing,
+      capacity: { cpu: 8, memoryBytes: 2 ** 36 },
+      usage: () => DEFAULT_MEASURED,
       onReset: (node: SimulatedNode) => this.powerOff([node]),
       onDown: (node: SimulatedNode) => this.powerOff([node]),
       peers: (access: Parameters<SiteLink["of"]>[1]) => link.of(name, access),

@@ -69,7 +69,10 @@ export class TwoSites {
     this.link = new SiteLink(this.disks.transfers);
     const nothing = () => undefined;
     this.disks.observer = {
-      ...{ resumes: nothing, stopped: nothing, removed: nothing, loses: nothing },
+      resumes: nothing,
+      stopped: nothing,
+      removed: nothing,
+      loses: nothing,
       starts: ({ volumes, newest }, node) => {
         const { content } = this.disks.pool(node).startable(volumes) ?? {};
         this.starts.push({ node, hasAll: includes(content, newest) });

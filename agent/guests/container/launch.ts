@@ -56,7 +56,10 @@ export async function launchContainer(
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   try {
     await new HostUnits(host).start({
-      ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: LXC_LOG },
+      name: guest.unit,
+      description: `Quorate guest ${guestId(guest)}`,
+      folder,
+      log: LXC_LOG,
       properties: [...unitProperties(guest), `ConditionPathExists=${permit}`],
       command: [
         ...MOUNTING,

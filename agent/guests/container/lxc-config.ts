@@ -56,7 +56,9 @@ export function mountsOf(guest: Container, disks: readonly Disk[]): Mount[] {
 /** The host's ends of its interfaces. */
 export function vethsOf(guest: Container): Tap[] {
   return (guest.spec.networks ?? []).map(({ name, bridge, vlan, macAddress }, i) => ({
-    ...{ name, bridge, device: tapName(guest.vmid, i) },
+    name,
+    bridge,
+    device: tapName(guest.vmid, i),
     macAddress: (macAddress ?? macAddressOf(guest, guest.vmid, name)).toLowerCase(),
     ...(vlan === undefined ? {} : { vlan }),
   }));
@@ -145,9 +147,17 @@ function networkLines(guest: Container): string[] {
   const lines = vethsOf(guest).flatMap(({ name, bridge, device, macAddress, vlan }, i) => {
     const { address, gateway, ipv6Address, ipv6Gateway } = guest.spec.networks?.[i] ?? {};
     const settings = {
-      ...{ type: "veth", name, link: bridge, "veth.pair": device, "veth.vlan.id": vlan, hwaddr: macAddress },
-      ...{ flags: "up", "ipv4.address": address, "ipv4.gateway": gateway },
-      ...{ "ipv6.address": ipv6Address, "ipv6.gateway": ipv6Gateway },
+      type: "veth",
+      name,
+      link: bridge,
+      "veth.pair": device,
+      "veth.vlan.id": vlan,
+      hwaddr: macAddress,
+      flags: "up",
+      "ipv4.address": address,
+      "ipv4.gateway": gateway,
+      "ipv6.address": ipv6Address,
+      "ipv6.gateway": ipv6Gateway,
     };
     return Object.entries(settings).flatMap(([key, value]) =>
       value === undefined ? [] : `lxc.net.${i}.${key} = ${value}`,

@@ -82,7 +82,11 @@ async function planDomain(
   const domain = parseDomain(`guest "${name}": ${spec.xml}`, text);
   const padded = paddedMemory(guest, accelerator, offer.version);
   const hostDevices = fillDomain(domain, guest, {
-    ...{ disks, media, accelerator, permit: permitOf(guest), uefi: await support.uefi(name, spec) },
+    disks,
+    media,
+    accelerator,
+    permit: permitOf(guest),
+    uefi: await support.uefi(name, spec),
     isIncoming: replica !== undefined,
     paddedBytes: replica === undefined ? padded : replica.memoryBytes % 2 ** 20 === 0 ? undefined : replica.memoryBytes,
   });

@@ -67,8 +67,13 @@ export function parseDomain(file: string, text: string): Tag {
   const verdict = XMLValidator.validate(text.trimStart());
   if (verdict !== true) throw refusal(`:${verdict.err.line}: not XML: ${verdict.err.msg.slice(0, 200)}`);
   const parser = new XMLParser({
-    ...{ preserveOrder: true, ignoreDeclaration: true, ignorePiTags: true, htmlEntities: true },
-    ...{ ignoreAttributes: false, attributeNamePrefix: "", parseTagValue: false },
+    preserveOrder: true,
+    ignoreDeclaration: true,
+    ignorePiTags: true,
+    htmlEntities: true,
+    ignoreAttributes: false,
+    attributeNamePrefix: "",
+    parseTagValue: false,
   });
   const [domain, second] = (parser.parse(text) as Parsed[]).map(treeOf).filter((each) => each instanceof Tag);
   if (domain?.name !== "domain" || second !== undefined) throw refusal(" is not one <domain>");

@@ -20,7 +20,9 @@ export interface Tap extends Pick<GuestNetwork, "name" | "bridge" | "vlan"> {
 
 export function tapsOf(guest: Machine): Tap[] {
   return (guest.spec.networks ?? []).map(({ name, bridge, vlan, macAddress }, i) => ({
-    ...{ name, bridge, device: tapName(guest.vmid, guest.tapNumbers?.[i] ?? i) },
+    name,
+    bridge,
+    device: tapName(guest.vmid, guest.tapNumbers?.[i] ?? i),
     macAddress: (macAddress ?? macAddressOf(guest, guest.vmid, name)).toLowerCase(),
     ...(vlan === undefined ? {} : { vlan }),
   }));

@@ -71,7 +71,10 @@ export async function launchMachine(given: Machine, options: LaunchOptions, part
   await host.writeFileAtomic(permit, "", { mode: 0o600, untilReset: true });
   await new HostUnits(host)
     .start({
-      ...{ name: guest.unit, description: `Quorate guest ${guestId(guest)}`, folder, log: "qemu.log" },
+      name: guest.unit,
+      description: `Quorate guest ${guestId(guest)}`,
+      folder,
+      log: "qemu.log",
       // Not a command that uses the permit up: systemd 252 drops a privileged ExecStartPre of a transient unit at a reload.
       properties: [...properties, `ConditionPathExists=${permit}`],
       command: [...as.prefix, emulator, ...args],

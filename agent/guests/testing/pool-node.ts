@@ -28,8 +28,15 @@ export async function startNode(name: string, guest: GuestDefinition): Promise<P
   const identity = await authority.identity(name);
   const allow = async () => ({ allowed: true }) as const;
   const { port } = await startTransferServer({
-    ...{ host, storage, identity, log: processLog(name), listen: { address: "127.0.0.1", port: 0 } },
-    ...{ isMember: () => true, vmidOf: () => guest.vmid, mayList: allow, mayReceive: allow },
+    host,
+    storage,
+    identity,
+    log: processLog(name),
+    listen: { address: "127.0.0.1", port: 0 },
+    isMember: () => true,
+    vmidOf: () => guest.vmid,
+    mayList: allow,
+    mayReceive: allow,
     hasFileSystems: () => guest.volumes.some(({ fileSystem }) => fileSystem),
   });
   const guests = new Guests({ host, storage, accelerator: "TCG", translationBufferMiB: 16 });

@@ -29,7 +29,10 @@ function container(name: string, vmid: number, hostId: number, nesting: boolean)
   };
   return {
     ...(process ?? assert.fail()),
-    ...{ uid: name, vmid, cpus: 1, memoryBytes: 2 ** 27 },
+    uid: name,
+    vmid,
+    cpus: 1,
+    memoryBytes: 2 ** 27,
     volumes: ["root", "data"].map((each) => ({ ...volume, volume: each })),
     spec: { image: "root.tar", idMap, nesting, mountPaths: { data: "/data" } },
   };

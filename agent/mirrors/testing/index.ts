@@ -41,7 +41,13 @@ export class FixedSite {
     [this.#host, this.storage, this.vmid] = [host, storage, vmid];
     const log = Object.assign(processLog("test"), { level: "silent" });
     const parts = {
-      ...{ node, host, clock, log, isInTouch: () => true, guestOf: () => {}, mirrors: () => [this.#mirror] },
+      node,
+      host,
+      clock,
+      log,
+      isInTouch: () => true,
+      guestOf: () => {},
+      mirrors: () => [this.#mirror],
       peer: () => ({ spec: { accept: this.accept } }) as ClusterPeer,
       storages: { of: () => this.storage },
       replication: { surroundings: () => ({ nodes: [node], mayHave: [] }) },

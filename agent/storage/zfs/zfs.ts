@@ -75,7 +75,12 @@ export class ZfsStorage implements StorageDriver {
     const holds = new ZfsHolds(zfs);
     const format = volumeFormat === "Block" ? blockFormat(zfs, host) : fileFormat(zfs, host);
     this.#parts = {
-      ...{ host, zfs, dataset, holds, format, volumes: this },
+      host,
+      zfs,
+      dataset,
+      holds,
+      format,
+      volumes: this,
       formatOf: (own, asFileSystem) => (asFileSystem || isFileSystem(own) ? fileSystemFormat(zfs, host) : format),
       keys: new ZfsKeys(zfs, keyFile === undefined ? undefined : checkedPath(config.name, keyFile)),
       staging: new ZfsStaging(zfs, holds, dataset),

@@ -152,7 +152,9 @@ export class PlayedHost {
       caches,
       events: new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log }),
       corosync: {
-        ...{ start: () => {}, stop: nothing, quorate: () => true },
+        start: () => {},
+        stop: nothing,
+        quorate: () => true,
         membership: () => JSON.stringify({ ...ring(), members: members() }),
         get quorum() {
           return { state: "Running", ...ring(), members: members().map((nodeId) => ({ nodeId })) };
@@ -160,7 +162,11 @@ export class PlayedHost {
       },
       keeper: { ...idle, keep: nothing, disarm: nothing, renewing: (renew: () => Promise<boolean>) => renew() },
       shutdown: { ...idle, keepUnit: nothing, view: () => ({}) },
-      ...{ reset: { read: nothing }, qdevice: idle, membership: idle, fencing: idle, prechecks: idle },
+      reset: { read: nothing },
+      qdevice: idle,
+      membership: idle,
+      fencing: idle,
+      prechecks: idle,
       report: { write: nothing, lrmIs: () => {} },
     };
     const { consoles: _, ...guests } = guestParts(
@@ -273,7 +279,9 @@ export class PlayedSite implements AsyncDisposable {
       const client = {
         // It takes the corosync key from the controllers' Secret.
         get: this.admin.get.bind(this.admin),
-        ...{ list: own.list.bind(own), create: own.create.bind(own), applyStatus: own.applyStatus.bind(own) },
+        list: own.list.bind(own),
+        create: own.create.bind(own),
+        applyStatus: own.applyStatus.bind(own),
         replace: async (...words: Parameters<KubeApi["replace"]>) => (isFormed ? words[1] : own.replace(...words)),
       } as KubeApi;
       const addresses = [`10.6.0.${i + 1}/24`];

@@ -50,8 +50,12 @@ export async function holdMirrors(
 async function startMirror(qmp: MigrationMonitor, node: string, to: string, sync: "none" | "full"): Promise<void> {
   await qmp.run("blockdev-add", out(node, to));
   await qmp.run("blockdev-mirror", {
-    ...{ "job-id": named("job", node), device: node, target: named("out", node) },
-    ...{ sync, granularity: GRANULARITY, "auto-dismiss": false },
+    "job-id": named("job", node),
+    device: node,
+    target: named("out", node),
+    sync,
+    granularity: GRANULARITY,
+    "auto-dismiss": false,
     // QEMU 7.2 aborts, with the guest, if a job ends by itself just when the machine is being paused.
     "on-target-error": "stop",
   });

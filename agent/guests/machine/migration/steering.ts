@@ -56,7 +56,10 @@ export function steer(before: Course, now: Sample, diskDowntimeMs: number): Cour
   const best = left(now) < left(before.best) ? now : before.best;
   const diverges = now.atMs - best.atMs >= DIVERGES_MS ? "NotConverging" : undefined;
   return {
-    ...{ bytesPerSecond, disksAreClose, lastMoved, best },
+    bytesPerSecond,
+    disksAreClose,
+    lastMoved,
+    best,
     writeLimit: isOutrun ? lower : before.writeLimit,
     failure: now.atMs - lastMoved.atMs >= STALL_MS ? "Stalled" : diverges,
     rateFrom: isWindowFull ? now : before.rateFrom,
