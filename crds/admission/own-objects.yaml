@@ -58,7 +58,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'ConfigMap "' + variables.name + '" is made by the controllers of Quorate and followed by the hosts of the cluster; change the objects Cluster and
-        ClusterNode instead; to have it made anew, let an administrator of all of Kubernetes delete it (verb "repair" on clusters.quorate.dev)'
+        ClusterNode instead; to have it recreated, let an administrator of all of Kubernetes delete it (verb "repair" on clusters.quorate.dev)'
     - expression: request.resource.resource != 'secrets'
       reason: Forbidden
       messageExpression: >-
