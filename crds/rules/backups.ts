@@ -86,7 +86,7 @@ export function inPhase<Phase extends string>(
   phase: Phase,
   { reason, message }: Pick<Finding, "reason" | "message">,
   now: string,
-): { phase: Phase; conditions: Condition[] } {
+): { phase: Phase; conditions: Condition[]; observedGeneration: number | undefined } {
   const state = phase === "Completed" ? "True" : phase === "Failed" ? "False" : "Unknown";
   const ready = conditionOf(
     { type: "Ready", status: state, reason, message },

@@ -31,13 +31,11 @@ export class Tpms {
     // At a shutdown of the host, it must outlast its machine.
     const own = [`Before=${machineUnit(key)}`, "CollectMode=inactive-or-failed"];
     await this.#units.start({
-      ...{
-        name: unitOf(key),
-        description: `TPM of Quorate guest ${guestId(key)}`,
-        folder,
-        log: "tpm.log",
-        properties: [...properties, ...own],
-      },
+      name: unitOf(key),
+      description: `TPM of Quorate guest ${guestId(key)}`,
+      folder,
+      log: "tpm.log",
+      properties: [...properties, ...own],
       command: [...prefix, "swtpm", "socket", "--tpm2", "--terminate", ...options],
     });
     const listens = async () => (await this.#host.folders.list(folder)).includes(TPM_SOCKET);
