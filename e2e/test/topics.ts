@@ -275,7 +275,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "webhooks through a change of leader, and the rights on their Secrets",
     only: ["controllers/notifications/notifications.api.test.ts"],
   },
-  pages: { about: "the commands of the manual, typed on a lab", only: labs("pages") },
+  pages: { about: "the commands of the manual, typed on a lab", only: labs("pages", "tutorial") },
 };
 
 export function filesOf({ only = [], also = [] }: Topic): string[] {
