@@ -71,7 +71,7 @@ export function notifySystemd(message: string, fd?: number): void {
   const sent: number = sdNotify?.(0, 0, message, fd === undefined ? null : [fd], fd === undefined ? 0 : 1);
   if (sent <= 0)
     throw new Error(
-      sent === 0 ? "this process was not started by systemd" : `systemd could not be told: error ${-sent}`,
+      sent === 0 ? "this process was not started by systemd" : `systemd could not be notified: error ${-sent}`,
     );
 }
 

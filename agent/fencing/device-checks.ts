@@ -107,7 +107,7 @@ export class DeviceChecks {
       const [agent] = await this.#options.devices.open(node, [device]);
       const power = await agent?.status();
       if (power === "On" || !(await this.#isAtWork(name))) return { ...check, outcome: "Works" };
-      const message = `fence device ${device.name} says that ${name} is off, while its agent is at work: it belongs to another host or plug, so HA does not use it; correct spec.fencing.devices`;
+      const message = `fence device ${device.name} reports that ${name} is off, while its agent is running: it belongs to another host or plug, so HA does not use it; correct spec.fencing.devices`;
       return { ...check, outcome: "Mistaken", message };
     } catch (error) {
       return { ...check, outcome: "Failed", message: classify(error).message.slice(0, MESSAGE_LIMIT) };

@@ -38,7 +38,7 @@ export class FenceAgent {
   async status(limitMs = this.timeoutMs): Promise<Power> {
     const { stdout } = await this.#run("status", limitMs, STATUS_CODES);
     const said = /^\s*status:\s*(on|off)\s*$/im.exec(stdout)?.[1]?.toLowerCase();
-    if (said === undefined) throw this.#failed("status", "it says neither on nor off");
+    if (said === undefined) throw this.#failed("status", "it reports neither on nor off");
     return said === "off" ? "Off" : "On";
   }
 
@@ -104,7 +104,7 @@ export async function knownParameters(host: Pick<Host, "run">, agent: string): P
   if (!actions.has("off") || !actions.has("status"))
     throw new QuorateError(
       "DeviceFailed",
-      `${agent} cannot switch a host off and say whether it is off; use another one`,
+      `${agent} cannot switch a host off and report whether it is off; use another one`,
     );
   return new Set(namesOf("parameter").map((name) => name.replaceAll("-", "_")));
 }

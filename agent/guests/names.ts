@@ -20,7 +20,7 @@ export const IMAGES = PATHS.images;
 /** `lab.web1`: names hold no dot, so the first one parts namespace and name and no two guests share it. */
 export function guestId({ namespace, name }: GuestKey): string {
   if (!LABEL.test(namespace) || !LABEL.test(name))
-    throw invalid(`${JSON.stringify(`${namespace}.${name}`)} is no name of a guest`);
+    throw invalid(`${JSON.stringify(`${namespace}.${name}`)} is not a guest name`);
   return `${namespace}.${name}`;
 }
 

@@ -112,7 +112,7 @@ function unitName(name: string): string {
     return name;
   throw new QuorateError(
     "InvalidUnitName",
-    `${JSON.stringify(name)} is no name of a systemd unit; expected e.g. web1.service`,
+    `${JSON.stringify(name)} is not a systemd unit name; expected e.g. web1.service`,
   );
 }
 

@@ -90,7 +90,7 @@ export async function runsHere(drivers: Pick<Guests, "states">, definition: Gues
   if (status?.state === "Stopped") return false;
   if (status?.state === "Running" || status?.state === "Paused") return true;
   const why = status?.message ?? `it is ${(status?.state ?? "Unknown").toLowerCase()}`;
-  throw new StartRefused("GuestStateUnknown", `whether Guest "${definition.name}" runs here can't be told: ${why}`);
+  throw new StartRefused("GuestStateUnknown", `whether Guest "${definition.name}" runs here is unknown: ${why}`);
 }
 
 export function knownGuest({ guest, node }: Pick<StoppedGuestsOptions, "guest" | "node">, name: string): Guest {

@@ -59,5 +59,5 @@ export function parseBranchName(name: string): BranchName | undefined {
 /** @throws QuorateError NotOurs */
 export function checkedBranch(name: string): string {
   if (parseBranchName(name) !== undefined) return name;
-  throw new QuorateError("NotOurs", `${JSON.stringify(name)} is no name of a kept branch`);
+  throw new QuorateError("NotOurs", `${JSON.stringify(name)} is not the name of a kept branch`);
 }

@@ -71,7 +71,7 @@ export async function installKeeper(
   const configText = `${JSON.stringify(config, null, 2)}\n`;
   const checked = checkConfig(configText);
   if (!/^[A-Za-z0-9][A-Za-z0-9._+-]*$/.test(release.version))
-    throw new QuorateError("InvalidRelease", `version ${JSON.stringify(release.version)} is no folder name`);
+    throw new QuorateError("InvalidRelease", `version ${JSON.stringify(release.version)} is not a folder name`);
   if (!checked.device.startsWith("/dev/"))
     throw new QuorateError(
       "InvalidWatchdog",

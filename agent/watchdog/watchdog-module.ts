@@ -28,7 +28,7 @@ export async function ensureWatchdogDevice(
   if (module !== undefined && !/^[A-Za-z0-9_][A-Za-z0-9_-]*$/.test(module))
     throw new QuorateError(
       "InvalidWatchdog",
-      `spec.watchdog.module ${JSON.stringify(module)} is no name of a kernel module`,
+      `spec.watchdog.module ${JSON.stringify(module)} is not the name of a kernel module`,
     );
   await refuseToothless(host, device);
   if (await host.folders.isThere(device)) return false;

@@ -51,7 +51,7 @@ function isDiskOf({ spec }: Guest, { name, storageName }: GuestVolume, disk: Fou
 function problemOf(guest: Guest, volume: GuestVolume, nodes: readonly ClusterNode[]): string | undefined {
   const { vmid, initialNodeName: home } = guest.spec;
   if (vmid === undefined || home === undefined)
-    return `volume "${volume.name}" has no image, so an existing disk is adopted for it; say which with spec.vmid and spec.initialNodeName`;
+    return `volume "${volume.name}" has no image, so an existing disk is adopted for it; select it with spec.vmid and spec.initialNodeName`;
   const isIt = (disk: FoundDisk) => isDiskOf(guest, volume, disk);
   const found = nodes.flatMap(({ metadata, status }) =>
     (status?.sought?.disks ?? []).filter(isIt).map((disk) => ({ node: metadata.name, ...disk })),

@@ -50,7 +50,7 @@ function decide(guest: Guest, around: Neighbourhood & Witnesses, places: Places)
   if (conditions.some(({ type, status }) => type === STORE_WENT_BACK && status === "True"))
     return {
       reason: "HostsAsked",
-      message: "the API server was restored from a backup; it waits until the hosts have said what runs there",
+      message: "the API server was restored from a backup; it waits until the hosts have reported what runs there",
     };
   const { vmid } = guest.spec;
   const holder = around.guests.find((other) => other !== guest && vmid !== undefined && other.status?.vmid === vmid);

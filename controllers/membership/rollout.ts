@@ -134,7 +134,7 @@ function form(desired: Desired, observed: Observed): Decision {
     return { step: "WaitForAgents", node: late.name, reason: late.notReady ?? "" };
   }
   if (!recovered && desired.unnumbered !== undefined)
-    return { step: "WaitForNodes", node: desired.unnumbered, reason: `${desired.unnumbered} is to have an id first` };
+    return { step: "WaitForNodes", node: desired.unnumbered, reason: `${desired.unnumbered} needs an id first` };
   if (!recovered && observed.declaredForMs < FORMING_SETTLE_MS)
     return { step: "WaitForNodes", reason: "a ClusterNode was just declared or deleted; more may follow" };
   const config = normalize(configOf(desired, ready));

@@ -56,7 +56,7 @@ gauge(
 );
 gauge(
   "quorate_mirror_start_held",
-  "1 while the guest does not start without a word of its peer or a person.",
+  "1 while the guest does not start without confirmation by its peer or a person.",
   LABELS,
   withReason("WaitsForPeer"),
 );

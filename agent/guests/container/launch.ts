@@ -104,7 +104,7 @@ async function requireSource(host: Host, { name, spec }: Container, { source, pa
   const refuse = (why: string) => new QuorateError("StartFailed", `guest "${name}": ${why}`);
   if (!isVolume) {
     if ((await ask("realpath", "-e", "--", `${source}/`)) !== source)
-      throw refuse(`${source} is no folder of this node, or has a symbolic link in its path; make it on every node`);
+      throw refuse(`${source} is not a folder on this node, or has a symbolic link in its path; make it on every node`);
     // It is mounted later, and at each reboot. Whoever can replace it by a link meanwhile gets any folder of the host.
     const parents = source
       .split("/")

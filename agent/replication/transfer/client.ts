@@ -98,7 +98,7 @@ export class TransferClient implements ReplicationTarget {
     const states = await this.#ask({ op: "describe", volumes });
     if (states.length === volumes.length)
       return volumes.flatMap((id, index) => states.slice(index, index + 1).map((state) => ({ ...state, id })));
-    const message = `node "${this.#peer.node}" told of ${states.length} volumes where ${volumes.length} were asked for`;
+    const message = `node "${this.#peer.node}" reported ${states.length} volumes, but ${volumes.length} were requested`;
     throw new QuorateError("ProtocolError", message);
   }
 

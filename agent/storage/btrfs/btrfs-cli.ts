@@ -31,7 +31,7 @@ export class BtrfsCli {
     });
     const [type, blocks, blockBytes] = stdout.trim().split(" ");
     if (type === "btrfs") return Number(blocks) * Number(blockBytes);
-    throw new QuorateError("StorageMissing", `${path} is no folder in a btrfs on this host; create or mount it`);
+    throw new QuorateError("StorageMissing", `${path} is not a folder in a btrfs on this host; create or mount it`);
   }
 
   async create(path: string): Promise<void> {

@@ -151,7 +151,10 @@ export class BtrfsVolume {
     if (!(await this.#btrfs.host.folders.isThere(this.live))) return undefined;
     const first = await this.#btrfs.strangerIn(this.live);
     if (first === undefined) return (await this.#btrfs.show(this.live)).uuid;
-    throw new QuorateError("UnexpectedChildren", `${first} is no subvolume of Quorate's; move it out of ${this.path}`);
+    throw new QuorateError(
+      "UnexpectedChildren",
+      `${first} is not a subvolume of Quorate's; move it out of ${this.path}`,
+    );
   }
 
   /** Removes the volume with all that is in it. It loses its name first, so that nobody finds half of it. */

@@ -302,7 +302,7 @@ export class ZfsReplication implements ReplicationStorage {
 
 function checkedSnapshot(name: string): string {
   if (/^[\w.: -]{1,200}$/.test(name)) return name;
-  throw new QuorateError("InvalidName", `${JSON.stringify(name)} is no name of a snapshot`);
+  throw new QuorateError("InvalidName", `${JSON.stringify(name)} is not a snapshot name`);
 }
 
 function notOurs(message: string): QuorateError {

@@ -64,7 +64,7 @@ export class ZfsStorage implements StorageDriver {
     if (!/^[A-Za-z][\w.:-]*(\/[A-Za-z0-9][\w.:-]*)*$/.test(config.dataset) || config.dataset.length > 150) {
       throw new QuorateError(
         "InvalidDataset",
-        `storage "${config.name}": ${JSON.stringify(config.dataset)} is no name of a dataset`,
+        `storage "${config.name}": ${JSON.stringify(config.dataset)} is not a dataset name`,
       );
     }
     this.#host = host;

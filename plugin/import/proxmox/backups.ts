@@ -139,7 +139,7 @@ function storeOf(name: string, storage: Storage | undefined, job: Settings, { no
   if (!isOneFolder || nodeNames?.length === 0 || !/^(\/[\w+-][\w.+-]*)+$/.test(path) || path.length > 500)
     return void job.note(
       "storage",
-      `it is no folder that all nodes share; write a BackupStore named ${name} (docs/backups.md). The old backups stay readable only for Proxmox VE`,
+      `it is not a folder that all nodes share; write a BackupStore named ${name} (docs/backups.md). The old backups stay readable only for Proxmox VE`,
     );
   const secretName = `backup-${name}`;
   job.note(
