@@ -40,6 +40,7 @@ export class NodeCaches {
   readonly #catchingUp = new Set<object>();
   /** The cache returns the same list as long as nothing has changed. */
   #unitOwners: { readonly guests: readonly Guest[]; readonly byUnit: Map<string | undefined, string> } | undefined;
+  #distinctJobs: { readonly all: readonly ReplicationJob[]; readonly jobs: readonly ReplicationJob[] } | undefined;
 
   constructor(
     options: Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "random">,
@@ -157,7 +158,9 @@ export class NodeCaches {
   }
 
   jobs(): readonly ReplicationJob[] {
-    return this.#jobs.list(this.#namespace).filter((job) => !isDuplicateJob(job));
+    const all = this.#jobs.list(this.#namespace);
+    if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter((job) => !isDuplicateJob(job)) };
+    return this.#distinctJobs.jobs;
   }
 
   /** The corosync configuration that the membership controller published. */

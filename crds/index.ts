@@ -75,6 +75,7 @@ export {
   USED_VMIDS_ANNOTATION,
 } from "./names.ts";
 export type { Applied, KubeObject, ObjectMeta, ResourceType, Written } from "./resource.ts";
+export { isActiveJob, isDuplicateJob } from "./rules/active-job.ts";
 export {
   ADOPT_ANNOTATION,
   ADOPTED,
@@ -107,7 +108,6 @@ export {
 } from "./rules/backups.ts";
 export { networksOf, whyNotAllowed } from "./rules/containers.ts";
 export { type DecidedState, isDecided } from "./rules/decided-state.ts";
-export { isDuplicateJob } from "./rules/duplicate-job.ts";
 export {
   type ExportedObject,
   exportObjects,

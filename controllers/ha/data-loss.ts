@@ -8,7 +8,7 @@ import {
   type GuestMirror,
   type GuestVolume,
   type HAResource,
-  isDuplicateJob,
+  isActiveJob,
   isGuestOf,
   isHalted,
   type ReplicationJob,
@@ -64,7 +64,7 @@ const BEHIND_PEER_SECONDS = 300;
 function limitByPeer(mirror: GuestMirror | undefined, guest: Guest, jobs: readonly ReplicationJob[]): Data {
   const { phase, epoch, sent } = mirror?.status ?? {};
   if (!mirror || !sent || phase !== "Active" || sent.epoch !== epoch || !isGuestOf(mirror, guest)) return {};
-  const period = Math.max(0, ...jobs.filter(isActive).map(({ spec }) => spec.intervalSeconds ?? periodOf(spec)));
+  const period = Math.max(0, ...jobs.filter(isActiveJob).map(({ spec }) => spec.intervalSeconds ?? periodOf(spec)));
   return { oldestData: Date.parse(sent.dataTime) - (BEHIND_PEER_SECONDS + 2 * period) * 1000 };
 }
 
@@ -81,13 +81,9 @@ function periodOf(spec: ReplicationJob["spec"]): number {
   return periods.get(spec) ?? 0;
 }
 
-function isActive(job: ReplicationJob): boolean {
-  return !job.spec.suspend && job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job);
-}
-
 /** The nodes whose copies these jobs keep up to date. */
 export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
-  return jobs.filter(isActive).map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
+  return jobs.filter(isActiveJob).map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
 }
 
 /**

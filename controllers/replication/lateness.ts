@@ -1,5 +1,5 @@
 /** Since when the copy of a job is older than its schedule promises. Pure. */
-import { isDuplicateJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
+import { isActiveJob, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
 import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 
 /** A run may take this long, or three times as long as the last one, before its copy counts as missing. */
@@ -13,7 +13,7 @@ const RUN_FACTOR = 3;
  */
 export function lateFrom(job: ReplicationJob): number | undefined {
   const { metadata, spec, status } = job;
-  if (spec.suspend || metadata.deletionTimestamp !== undefined || isDuplicateJob(job)) return undefined;
+  if (!isActiveJob(job)) return undefined;
   const copied = Date.parse(status?.lastSyncTime ?? metadata.creationTimestamp ?? "") / 1000;
   if (Number.isNaN(copied)) return undefined;
   if (spec.intervalSeconds !== undefined)

@@ -5,7 +5,7 @@ import {
   findCondition,
   type HAState,
   hadDisks,
-  isDuplicateJob,
+  isActiveJob,
   type ReplicationJob,
   resourcesOf,
   wantsMaintenance,
@@ -66,14 +66,10 @@ export function untilBack(view: ClusterView, name: string, before: ClusterView):
 export function jobsTo({ jobs, guests }: ClusterView, name: string): ReplicationJob[] {
   const withDisks = new Set(guests.filter((guest) => hadDisks(guest)).map(({ metadata }) => metadata.name));
   return jobs
-    .filter((job) => !isDuplicateJob(job))
+    .filter(isActiveJob)
     .filter(
-      ({ metadata, spec, status }) =>
-        status?.targetNodeName === name &&
-        status.sourceNodeName !== name &&
-        !spec.suspend &&
-        withDisks.has(spec.guestName) &&
-        metadata.deletionTimestamp === undefined,
+      ({ spec, status }) =>
+        status?.targetNodeName === name && status.sourceNodeName !== name && withDisks.has(spec.guestName),
     );
 }
 
