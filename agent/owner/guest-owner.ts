@@ -107,9 +107,9 @@ export class GuestOwner {
     const storage = (of: string) => storages.of(of);
     await this.#options.abortReceives(vmidOf(guest));
     await giveAdopted(known, storage);
-    const checkData = chosen && (async () => inventory && requireChosen(known, chosen, inventory, storages));
-    await checkData?.();
-    if (await prepareDisks(known, this.#options, checkData)) await memory.hardware.endGeneration(guest);
+    const data = chosen && { verify: async () => inventory && requireChosen(known, chosen, inventory, storages) };
+    await data?.verify();
+    if (await prepareDisks(known, this.#options, data)) await memory.hardware.endGeneration(guest);
     const definition = guestDefinition(await memory.complete(guest, false), namespace);
     // The guest counts as having run here only once it has a process. If the process can't be started, the newest data are still on the previous
     // node.

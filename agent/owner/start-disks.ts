@@ -35,14 +35,14 @@ export interface StartDisksOptions {
 /**
  * Makes an empty disk for each volume that never had one. For any other volume, a missing disk is a loss, and is reported.
  * @param told with all volumes in its status that the guest is known to have run with
- * @param requireChosen given if the disks here are the data that the start was chosen for, even if they are from an earlier run
+ * @param chosen given if the disks here are the data that the start was chosen for, even if they are from an earlier run
  * @returns whether the guest goes on from copies
  * @throws QuorateError DataMissing, StaleData, StorageMissing, OtherGuest, and those of `StorageDriver.ensureVolume`
  */
 export async function prepareDisks(
   told: Guest,
   options: StartDisksOptions,
-  requireChosen?: () => Promise<void>,
+  chosen?: { readonly verify: () => Promise<void> },
 ): Promise<boolean> {
   const guest = await withCopies(told, options);
   const fresh = new Set(newVolumes(guest));
@@ -50,10 +50,10 @@ export async function prepareDisks(
   // The disks that there must be come first. If one is missing, nothing is made.
   if (fresh.size < volumesOf(guest).length) {
     await requireOwn(guest, options);
-    isFromCopies = await takeOver(guest, options, requireChosen !== undefined);
+    isFromCopies = await takeOver(guest, options, chosen !== undefined);
     const keepMark = () => markReplaced(options.host, options.namespace, guest.metadata.name);
     const outcome = isFromCopies && (await recoverHandover(options, vmidOf(guest), guest.metadata.uid, keepMark));
-    if (outcome === "Lost") await requireChosen?.();
+    if (outcome === "Lost") await chosen?.verify();
   }
   for (const name of await emptied(guest, options)) fresh.add(name);
   if (fresh.size === 0) return isFromCopies;
