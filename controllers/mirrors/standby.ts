@@ -85,13 +85,12 @@ export function holders(
   const hasLast = (node: string) => last !== undefined && entryOf(node)?.snapshotName === last;
   const isOutdone = (node: string) =>
     isUrgent ? !hasNewest(node) : (dataMs(node) === 0 && fitting.some(hasNewest)) || isBehind(node);
-  const keepsPlace = (node: string) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node));
+  const keepsOrder = fitting.some((node) => node === had[0] && (record.status?.role === "Primary" || !isOutdone(node)));
   const chosen = fitting
     .toSorted(
       (a, b) =>
         Number(hasLast(b)) - Number(hasLast(a)) ||
-        Number(keepsPlace(b)) - Number(keepsPlace(a)) ||
-        (keepsPlace(had[0] ?? "") && fitting.includes(had[0] ?? "") ? place(a) - place(b) : 0) ||
+        (keepsOrder ? place(a) - place(b) : 0) ||
         dataMs(b) - dataMs(a) ||
         place(a) - place(b) ||
         (load.get(a) ?? 0) - (load.get(b) ?? 0) ||
