@@ -39,11 +39,13 @@ export class TrueReports {
   #holds({ name, volumes, removed }: Writer, node: string): string {
     const pool = this.#world.disks.pool(node);
     const found = volumes.flatMap((id) => pool.find(id) ?? []);
-    if (found.length === 0) return "";
+    const vmid = volumes[0]?.vmid;
+    if (vmid === undefined || found.length === 0) return "";
+    const data = pool.startable(volumes);
     // A job's copy that a promotion has left behind does not learn that the peer has removed a volume.
     const isLeftBehind = this.#world.isAtPeer(name) && found.some(({ replicaOf }) => !isOwnerId(replicaOf));
-    if (isLeftBehind && removed.size > 0) return "a part";
-    const data = pool.startable(volumes);
+    const dependsOn = (volume: string) => pool.startable([...volumes, { vmid, volume }])?.name !== data?.name;
+    if (isLeftBehind && [...removed].some(dependsOn)) return "a part";
     const isAlike = found.every(({ replicaOf }) => (replicaOf === undefined) === (data?.name === undefined));
     return data === undefined || !isAlike ? "a part" : (data.name ?? "Own");
   }
