@@ -4,7 +4,6 @@ import {
   GUEST_MIRRORS,
   type Guest,
   type GuestMirror,
-  isGuestOf,
   MIRROR_ANNOTATION,
   missingRecordHold,
   receives,
@@ -29,7 +28,7 @@ import { Receiver } from "./receiver.ts";
 import { heldOf } from "./roles.ts";
 import { Sender } from "./sender.ts";
 import { targetAt } from "./target.ts";
-import { isContainer, isReleased } from "./volumes.ts";
+import { isContainer, isReleased, mirroredGuest } from "./volumes.ts";
 
 const TICK_MS = 1_000;
 const IDENTITY_EVERY_MS = 30_000;
@@ -65,7 +64,7 @@ export class NodeMirrors {
       mirrors: () => this.#mirrors.list(namespace),
       mirror: (name) => this.#mirrors.get(`${namespace}/${name}`),
       peer: (name) => this.#peers.get(`${namespace}/${name}`),
-      guestOf: (mirror) => [caches.guest(mirror.metadata.name)].find((guest) => guest && isGuestOf(mirror, guest)),
+      guestOf: (mirror) => mirroredGuest(mirror, caches.guest(mirror.metadata.name)),
       isInTouch: () =>
         caches.continues() &&
         [this.#peers, this.#mirrors].every((cache) => cache.synced && cache.lastSeenAgeMs() <= OUT_OF_TOUCH_MS),

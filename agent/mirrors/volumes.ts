@@ -1,11 +1,20 @@
 /** A mirror's volumes and snapshots under the names of this site. Pure. */
-import { type GuestMirror, volumeBytes, volumeUidOf } from "../../crds/index.ts";
+import { type Guest, type GuestMirror, isGuestOf, volumeBytes, volumeUidOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { GuestVolume, StorageDriver, VolumeRef } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
 
 export interface SizedVolume extends GuestVolume {
   readonly sizeBytes: number;
+}
+
+/** The mirror's Guest. One that a Promotion created and did not prepare has no vmid of its own, and gets the mirror's. */
+export function mirroredGuest(mirror: GuestMirror, guest: Guest | undefined): Guest | undefined {
+  if (guest === undefined || !isGuestOf(mirror, guest)) return undefined;
+  const vmid = mirror.status?.vmid;
+  return guest.status?.vmid !== undefined || vmid === undefined
+    ? guest
+    : { ...guest, status: { ...guest.status, vmid } };
 }
 
 /** The volumes that this site sends, or has accepted. */
