@@ -141,7 +141,7 @@ export class DataRules implements DiskObserver {
       before?.metadata.generation !== after.metadata.generation
     ) {
       const names = (guest: unknown) => (guest as Guest | undefined)?.spec.volumes?.map(({ name }) => name) ?? [];
-      if (this.#world.isPrimary(after.metadata.name))
+      if (!this.#world.isAtPeer(after.metadata.name))
         this.#world.disks.declared(after.metadata.name, names(before), names(after));
     }
     const hasSucceeded = (migration: unknown) => (migration as Migration | undefined)?.status?.state === "Succeeded";
