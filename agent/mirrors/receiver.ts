@@ -11,7 +11,7 @@ import {
   type ServedVolumes,
   serveRequests,
 } from "../replication/index.ts";
-import { number, record, text } from "../runtime/index.ts";
+import { KeyedMutex, number, record, text } from "../runtime/index.ts";
 import {
   asStamp,
   inspectVolumes,
@@ -47,6 +47,10 @@ export class Receiver {
   readonly #onChange: (vmid: number) => void;
   readonly #receives = new Map<string, Receive>();
   readonly #room: Room;
+  /** By vmid. */
+  readonly #turns = new KeyedMutex();
+  /** By vmid: what the last request has found, if that was a `describe`. */
+  readonly #described = new Map<number, VolumeState[] | undefined>();
 
   /** @param onChange the volumes of the guest may have changed */
   constructor(parts: MirrorParts, onChange: (vmid: number) => void) {
@@ -66,12 +70,14 @@ export class Receiver {
     sender: Sender & { readonly vmid: number },
     { connection, ...streams }: Pick<Secured, "connection"> & Pick<ServedVolumes, "receiveStream">,
   ): (request: Request) => Promise<Result> {
-    /** Saves a look at the storage between two requests, if nothing has changed. */
+    /** Saves a query of the storage, if no other request has come since this connection's `describe`. */
     let known: VolumeState[] | undefined;
-    return async (request) => {
+    const respond = async (request: Request) => {
       const grant = this.#grant(sender);
-      const states = (request.op !== "describe" && known) || (await this.#inspect(sender, grant));
+      const isCurrent = request.op !== "describe" && this.#described.get(grant.vmid) === known;
+      const states = (isCurrent && known) || (await this.#inspect(sender, grant));
       known = request.op === "describe" ? states : undefined;
+      this.#described.set(grant.vmid, known);
       const find = (asked: Change["volume"]) => located(asked, sender, grant, states);
       if (request.op === "describe") return request.volumes.map((asked) => this.#shown(find(asked).state, sender.vmid));
       const { volume, state } = find(request.volume);
@@ -80,6 +86,12 @@ export class Receiver {
       const carryOut = () => answer(local, sender.peer, connection, served, { receives: this.#receives });
       return this.#keepingMarks(local, volume, state, carryOut);
     };
+    // After a failover at the peer, two of its hosts may send. One must not remove the base to which the other has
+    // rolled the copy back. A stream only adds, and may take hours.
+    return async (request) =>
+      request.op === "receive"
+        ? respond(request)
+        : this.#turns.run(`${this.#grant(sender).vmid}`, () => respond(request));
   }
 
   /** Ends the changes of a guest's volumes, or of all. */
