@@ -312,6 +312,16 @@ describe("a Promotion", () => {
     assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2"]]);
   });
 
+  it("takes the newest of the other copies", () => {
+    const others = [
+      { name: "n2", dataTime: "2026-01-01T11:58:00Z" },
+      { name: "n3", dataTime: "2026-01-01T11:59:00Z" },
+    ];
+    const one = copy({}, { role: "Primary", phase: "Promoting", epoch: 2, nodes: [...nodes, ...others] });
+    const there = site({ guestMirrors: [one], alive: ["n2", "n3"], isLost: (node) => node === "n1" });
+    assert.deepEqual(nextStatus(there, one, { ...nothingGiven(), wish: { oldestData: 0 } }).nodeNames, ["n3"]);
+  });
+
   it("refuses before it begins: no record, no copy, an invalid definition, a guest of another, the wrong peer", () => {
     const guestMirrors = [record("b", {}, { dataTime: undefined }), record("c"), record("d"), record("e")];
     const reasons = (spec: object) =>

@@ -5,6 +5,7 @@ import {
   type GuestMirrorStatus,
   MIRROR_ANNOTATION,
   MIRROR_ENDED_ANNOTATION,
+  type MirroredDefinition,
   type MirroredVolume,
   type MirrorSettings,
   storeMark,
@@ -144,7 +145,11 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
     adoptedOn: isAdopted && guest.status?.startTime === undefined && nodeName === lastNodeName ? nodeName : undefined,
     endedEpoch: (endedId === record.spec.id && Number(endedEpoch)) || 0,
     // Only the node that has the guest and its newest data sends.
-    hasFailed: status.transfer?.state === "Failed" || site.isLost(node) || nodeName !== lastNodeName,
+    hasFailed:
+      status.transfer?.state === "Failed" ||
+      site.isLost(node) ||
+      nodeName !== lastNodeName ||
+      hasOtherVolumes(guest, status.definition),
     hasNotRun:
       status.promotedDataTime !== undefined && status.contactRequest?.startsWith(storeMark(site.cluster)) === true,
     handover: mayStop ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
@@ -154,6 +159,13 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
     isPeerUp: wish.isPeerUp === true,
     isPrepared: wish.isPrepared === true,
   };
+}
+
+/** The peer would wait for the volumes of the definition, which does not change during a handover. */
+function hasOtherVolumes(guest: Guest | undefined, definition: string | undefined): boolean {
+  if (guest === undefined || definition === undefined) return false;
+  const names = (volumes: readonly MirroredVolume[]) => volumes.map(({ name }) => name).join();
+  return names((JSON.parse(definition) as MirroredDefinition).volumes) !== names(volumesToSend(guest));
 }
 
 /** The peer asks for the guest, and has got a run since. */
@@ -235,7 +247,9 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, { ph
   const volumes = (phase === "Promoting" ? wish.volumes : undefined) ?? record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
     const oldest = wish.oldestData ?? Date.parse(takenTime ?? "");
-    const other = nodes.find(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest);
+    const [other] = nodes
+      .filter(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest)
+      .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
   // The Guest of an earlier stay gets its new volumes only with this step.
