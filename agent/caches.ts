@@ -13,6 +13,7 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
   theCluster,
+  twinOf,
   type VmidTwins,
   vmidTwins,
 } from "../crds/index.ts";
@@ -159,7 +160,9 @@ export class NodeCaches {
 
   jobs(): readonly ReplicationJob[] {
     const all = this.#jobs.list(this.#namespace);
-    if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter((job) => !isDuplicateJob(job)) };
+    // A duplicate whose twin is gone is about to take over the copy, so its snapshots must stay.
+    const counts = (job: ReplicationJob) => !isDuplicateJob(job) || twinOf(job, all) === undefined;
+    if (this.#distinctJobs?.all !== all) this.#distinctJobs = { all, jobs: all.filter(counts) };
     return this.#distinctJobs.jobs;
   }
 

@@ -8,6 +8,7 @@ import {
   type GuestSpec,
   type HAResource,
   instanceIdOf,
+  isActiveJob,
   type MirroredDefinition,
   type MirroredVolume,
   macAddressFor,
@@ -78,7 +79,7 @@ export function describe(
   const kept = { Always: true, Halted: false, Manual: isWanted }[spec.runStrategy ?? "Manual"];
   const { generationId: _, ...hardware } = status.hardware ?? {};
   const jobs = allJobs
-    .filter((job) => job.spec.guestName === name && !job.spec.suspend && job.metadata.deletionTimestamp === undefined)
+    .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
   const definition = {
     labels: metadata.labels,

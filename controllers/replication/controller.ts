@@ -10,6 +10,7 @@ import {
   REPLICATION_JOBS,
   type ReplicationJob,
   theCluster,
+  twinOf,
   volumesOf,
 } from "../../crds/index.ts";
 import { applyStatus, identityOf, type KubeApi, type KubeObject, NAMESPACES, patch } from "../../kube/index.ts";
@@ -26,15 +27,7 @@ import {
   tell,
   type Work,
 } from "../runtime/index.ts";
-import {
-  AHEAD_LOOK_MS,
-  awaitsSibling,
-  decideJob,
-  JOB_CONDITIONS,
-  JOB_STATUS_KEYS,
-  type JobsView,
-  twinOf,
-} from "./jobs.ts";
+import { AHEAD_LOOK_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
 import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
 
 export interface ReplicationFacts {

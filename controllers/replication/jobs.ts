@@ -16,6 +16,7 @@ import {
   type ReplicationJobStatus,
   type ReplicationState,
   rankOf,
+  twinOf,
   uidsOf,
   volumesOf,
 } from "../../crds/index.ts";
@@ -88,19 +89,6 @@ export function decideJob(job: ReplicationJob, view: JobsView, unwanted = copies
     },
     ...(state === undefined ? {} : { state }),
   };
-}
-
-/** The other job for the same guest and target. */
-export function twinOf(
-  { metadata, spec }: ReplicationJob,
-  jobs: readonly ReplicationJob[],
-): ReplicationJob | undefined {
-  return jobs.find(
-    (other) =>
-      other.spec.guestName === spec.guestName &&
-      other.spec.targetNodeName === spec.targetNodeName &&
-      other.metadata.name !== metadata.name,
-  );
 }
 
 /** The twin that runs in place of this job: the one that has the id already, or else the older. */

@@ -13,3 +13,16 @@ export function isDuplicateJob({ status }: ReplicationJob): boolean {
 export function isActiveJob(job: ReplicationJob): boolean {
   return !job.spec.suspend && job.metadata.deletionTimestamp === undefined && !isDuplicateJob(job);
 }
+
+/** The other job for the same guest and target. */
+export function twinOf(
+  { metadata, spec }: ReplicationJob,
+  jobs: readonly ReplicationJob[],
+): ReplicationJob | undefined {
+  return jobs.find(
+    (other) =>
+      other.spec.guestName === spec.guestName &&
+      other.spec.targetNodeName === spec.targetNodeName &&
+      other.metadata.name !== metadata.name,
+  );
+}
