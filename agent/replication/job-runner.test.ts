@@ -556,6 +556,22 @@ describe("a job that is deleted", () => {
     assert.match(answer()?.message ?? "", /left alone: .*not the target of job 100-0/);
   });
 
+  test("a target that hangs keeps no other job of the guest waiting", async () => {
+    await lab.run();
+    remove();
+    const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<never>()];
+    const describe = () => {
+      asked.resolve();
+      return answered.promise;
+    };
+    lab.client = () => ({ describe }) as never;
+    const ticking = lab.tick();
+    await asked.promise;
+    assert.equal(lab.locks.whyBusy(lab.job.spec.guestName, { operation: "Replication", target: "n3" }), undefined);
+    answered.reject(new QuorateError("NetworkUnreachable", "n2 does not answer"));
+    await ticking;
+  });
+
   test("a target that cannot be asked is asked again, and what to do is said; nothing is removed here before", async () => {
     await lab.run();
     remove();

@@ -113,11 +113,17 @@ export class Removals {
       lock = await acquire("Removal");
     };
     try {
+      const targets = [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])];
+      // The guest's other jobs must not wait for a node that does not answer.
+      for (const target of targets.filter((each) => each !== node && nodes().includes(each)))
+        await (await parts(target, guest)).target.describe(volumes(guest));
       lock = await acquire("Removal");
+      const now = this.#options.guest(job.spec.guestName)?.status;
+      if (now?.nodeName !== node || now.lastNodeName !== node) return;
       const left = await removeCopies({
         job: job.status?.jobId ?? "",
         source: node,
-        targets: [...new Set([targetOf(job), ...(job.status?.copies ?? []).map((copy) => copy.nodeName)])],
+        targets,
         mayHave: nodesOf(
           this.#options.jobs().filter((each) => each !== job && each.spec.guestName === job.spec.guestName),
         ),
