@@ -107,6 +107,13 @@ export class GuestLocks {
     return [...this.#statesOf(guest), ...held.map(({ request }) => request)];
   }
 
+  /** The guest's requests that wait, each with a message that names what it waits for. */
+  waiting(guest: string): (Holder & { readonly message: string })[] {
+    return (this.#entries.get(guest) ?? []).flatMap(({ request, grant, waitsFor }) =>
+      grant === undefined ? [] : { ...request, message: `${guest} is busy: ${waitsFor}` },
+    );
+  }
+
   isHeld(guest: string, ...operations: readonly Holder["operation"][]): boolean {
     return this.holders(guest).some(({ operation }) => operations.includes(operation));
   }

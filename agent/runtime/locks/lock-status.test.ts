@@ -41,6 +41,18 @@ it("shows a lock while it is held, and writes nothing for replication runs", asy
   assert.deepEqual([guest.status, writes.length], [{ nodeName: "n1" }, 3]);
 });
 
+it("names the run for which a migration waits", async () => {
+  const { guest, locks, report } = node();
+  const run = locks.tryAcquire("web1", { operation: "Replication", name: "web1.n2", target: "n2" });
+  const migration = locks.acquire("web1", { operation: "MigrationTransfer", name: "to n2", target: "n2" });
+  await report();
+  assert.equal(guest.status.lockHolder.message, "web1 is busy: replication job web1.n2; migration to n2 waits");
+  run.release();
+  await migration;
+  await report();
+  assert.equal(guest.status.lockHolder.message, "web1 is busy: migration to n2");
+});
+
 it("removes the lock of an agent that has died, or of the guest's previous node", async () => {
   const { guest, report } = node({ lock: "Backup", lockHolder: { lock: "Backup", message } });
   await report();

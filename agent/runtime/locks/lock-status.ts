@@ -53,10 +53,16 @@ export class LockStatus {
 
   #holderOf({ metadata: { name } }: Guest): { lock: string; message: string } | undefined {
     const { locks } = this.#options;
-    const holders = locks.guests().includes(name) ? locks.holders(name) : [];
+    if (!locks.guests().includes(name)) return undefined;
+    const holders = locks.holders(name);
     for (const [operation, lock] of SHOWN) {
       const holder = holders.find((each) => each.operation === operation);
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
+    }
+    // What is otherwise not shown, such as a job's run, is named while it delays one of these.
+    for (const [operation, lock] of SHOWN) {
+      const request = locks.waiting(name).find((each) => each.operation === operation);
+      if (request !== undefined) return { lock, message: `${request.message}; ${describeHolder(request)} waits` };
     }
     return undefined;
   }
