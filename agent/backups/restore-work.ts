@@ -125,7 +125,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     await stopped(guest);
     await parts.stopped.whileStopped(
       key.name,
-      name,
+      { name, isRepair },
       async () => {
         // It may have waited for a move, after which the disks here are a copy.
         const now = await client.get(GUESTS, key);
@@ -134,7 +134,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
         download.signal.throwIfAborted();
         await replaceAll(parts, guest, disks, uid);
       },
-      isRepair,
+      download.signal,
     );
   }).catch((error: unknown) => {
     if (!download.signal.aborted || signal.aborted) throw error;

@@ -164,15 +164,26 @@ describe("the owner of a guest", () => {
   it("never replaces a disk and starts the guest at the same time", async () => {
     using host = new FakeHost();
     const made = withVolume(owner(host, guest({ lastOn: "n2" }), []), { snapshots: [SNAPSHOT] });
-    await made.stopped.whileStopped("web1", "monday", () =>
+    await made.stopped.whileStopped("web1", { name: "monday" }, () =>
       assert.rejects(made.start("web1", "u1", abort), StartRefused),
     );
     const starting = made.start("web1", "u1", abort);
-    await assert.rejects(made.stopped.whileStopped("web1", "monday", assert.fail), {
+    await assert.rejects(made.stopped.whileStopped("web1", { name: "monday" }, assert.fail), {
       reason: "Locked",
       message: "web1 is busy: start",
     });
     await starting;
+  });
+
+  it("replaces no disk for a restore that was aborted while it waited", async () => {
+    using host = new FakeHost();
+    const made = withVolume(owner(host, guest({ lastOn: "n2" }), []), { snapshots: [SNAPSHOT] });
+    const aborted = new AbortController();
+    await made.stopped.whileStopped("web1", { name: "monday" }, async () => {
+      const second = made.stopped.whileStopped("web1", { name: "tuesday" }, assert.fail, aborted.signal);
+      aborted.abort(new Error("deleted"));
+      await assert.rejects(second, /deleted/);
+    });
   });
 
   it("goes on with disks that it took over before a failed start", async () => {

@@ -171,7 +171,10 @@ export class GuestOwner {
     signal: AbortSignal,
     beforeStop?: () => Promise<void>,
   ): Promise<void> {
-    const { node, namespace, departures, drivers, sendVolumes } = this.#options;
+    const { node, namespace, departures, drivers, sendVolumes, locks } = this.#options;
+    // These would refuse the update of the lineage, but a migration waits for them.
+    if (locks.isHeld(name, "Restore", "Promotion"))
+      (await locks.acquire(name, { operation: "MigrationTransfer", name: `to ${target}` }, signal)).release();
     await this.#settle(this.#owned(name));
     const guest = this.#owned(name);
     // If the guest last ran on another node, this node's data may be older than the target's copy. Then nothing is sent from here.

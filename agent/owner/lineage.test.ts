@@ -26,7 +26,7 @@ function owner(host: FakeHost, lastNodeName: string, states = async () => [{ sta
 test("a change of a stopped guest's disks begins a run only where its newest data are", async () => {
   using host = new FakeHost();
   const [here, elsewhere] = [owner(host, "n2"), owner(host, "n1")];
-  for (const { made } of [here, elsewhere]) await made.stopped.whileStopped("web1", "monday", async () => {});
+  for (const { made } of [here, elsewhere]) await made.stopped.whileStopped("web1", { name: "monday" }, async () => {});
   assert.deepEqual([here.runs, elsewhere.runs], [[true], []]);
 });
 

@@ -2,7 +2,7 @@ import { type Guest, isNewestOn } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { type GuestDefinition, type Guests, guestDefinition, type HostMemory, StartRefused } from "../guests/index.ts";
-import type { GuestLocks } from "../runtime/index.ts";
+import type { GuestLocks, Holder } from "../runtime/index.ts";
 import { stampRun } from "./lineage.ts";
 import type { StartDisksOptions } from "./start-disks.ts";
 
@@ -27,15 +27,15 @@ export interface StoppedGuests {
   readonly isAtRest: (guest: Guest) => Promise<boolean>;
   /**
    * Replaces disks of a guest. Meanwhile it is neither started, nor moved, nor replicated.
-   * @param restore names the restore in messages
-   * @param isRepair see `Holder`
+   * @param restore its name in messages; see `Holder` for `isRepair`
+   * @param signal ends the wait for the lock
    * @throws QuorateError NotStopped, Locked, NotPrimary, GuestNotFound
    */
   readonly whileStopped: (
     guest: string,
-    restore: string,
+    restore: Pick<Holder, "name" | "isRepair">,
     work: () => Promise<void>,
-    isRepair?: boolean,
+    signal?: AbortSignal,
   ) => Promise<void>;
 }
 
@@ -63,16 +63,12 @@ export function stoppedGuests(options: StoppedGuestsOptions): StoppedGuests {
       const [status] = await drivers.states([guestDefinition(guest, namespace)]);
       return status?.state === "Stopped" && !isChanging();
     },
-    whileStopped: async (name, restore, work, isRepair) => {
+    whileStopped: async (name, restore, work, signal) => {
       // Also before the lock, so that a refused restore aborts no run.
       await requireStopped(name);
-      using _lock = await locks.acquire(name, {
-        operation: "Restore",
-        name: restore,
-        isRepair,
-        timeoutMs: LOCK_WITHIN_MS,
-      });
+      using _lock = await locks.acquire(name, { ...restore, operation: "Restore", timeoutMs: LOCK_WITHIN_MS }, signal);
       await requireStopped(name);
+      signal?.throwIfAborted();
       // The agent's own report of a lock may have changed the Guest a moment ago.
       await beginRun(name).catch(async (error: unknown) => {
         if (!(error instanceof ConflictError)) throw error;

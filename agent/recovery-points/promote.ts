@@ -25,7 +25,7 @@ export async function promote(
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
   const { volume } = branch.volume;
-  await stopped.whileStopped(name, `of recovery point ${branch.name}`, async () => {
+  const replace = async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     const hasVolume =
@@ -45,6 +45,7 @@ export async function promote(
     const source = await storage.branches.open(branch.name);
     await storage.activate(branch.volume, uid);
     await storage.branches.replace(branch.volume, source.path, clock.wallMs());
-  });
+  };
+  await stopped.whileStopped(name, { name: `of recovery point ${branch.name}` }, replace, signal);
   await parts.sendLast(known, signal);
 }

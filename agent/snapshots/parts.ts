@@ -1,7 +1,7 @@
 import type { Guest, ReplicationJob } from "../../crds/index.ts";
 import type { Guests } from "../guests/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
-import type { GuestLocks } from "../runtime/index.ts";
+import type { GuestLocks, Holder } from "../runtime/index.ts";
 import type { Storages } from "../storage/index.ts";
 import type { ConsistentSets } from "./sets.ts";
 
@@ -25,6 +25,11 @@ export interface SnapshotParts
   /** See `StoppedGuests`. */
   readonly stopped: {
     isAtRest(guest: Guest): Promise<boolean>;
-    whileStopped(guest: string, restore: string, work: () => Promise<void>, isRepair?: boolean): Promise<void>;
+    whileStopped(
+      guest: string,
+      restore: Omit<Holder, "operation">,
+      work: () => Promise<void>,
+      signal?: AbortSignal,
+    ): Promise<void>;
   };
 }

@@ -37,7 +37,7 @@ test("half a restore is resumed during a handover, and keeps its journal at a st
   const resume = (operation) => {
     const locks = new GuestLocks(systemClock);
     locks.addState(() => ({ operation }));
-    const whileStopped = (name, _, __, isRepair) => locks.acquire(name, { operation: "Restore", isRepair });
+    const whileStopped = (name, { isRepair }) => locks.acquire(name, { operation: "Restore", isRepair });
     const parts = { host, node: "n1", locks, stopped: { whileStopped } };
     return restoreAsAsked(parts, guest, [], new Map(), new AbortController().signal);
   };

@@ -37,12 +37,14 @@ export async function restoreAsAsked(
       throw error;
     }
   };
+  const whileStopped = (snapshot: string, isRepair: boolean, work: () => Promise<void>) =>
+    stopped.whileStopped(guest.metadata.name, { name: `of snapshot ${snapshot}`, isRepair }, work, signal);
   const left = await readJournal(host, vmidOf(guest));
   const isAbandoned = left !== undefined && (await abandon(parts, guest, left));
   if (left?.set !== undefined && !isAbandoned) {
     // A promotion may end the journal while this waits for the lock.
     const resume = async () => (await readJournal(host, left.vmid)) && complete(left);
-    await stopped.whileStopped(guest.metadata.name, `of snapshot ${left.set}`, resume, true);
+    await whileStopped(left.set, true, resume);
   }
   for (const [i, { status }] of objects.entries()) {
     const { restore } = records.get(status?.snapshotName ?? "") ?? {};
@@ -59,7 +61,7 @@ export async function restoreAsAsked(
       // Checked before too, because `whileStopped` makes the copies count as older.
       await journalFor(parts, guest, object);
       const work = async () => complete(await journalFor(parts, guest, object));
-      await stopped.whileStopped(guest.metadata.name, `of snapshot ${object.metadata.name}`, work, isRepair);
+      await whileStopped(object.metadata.name, isRepair, work);
     } catch (error) {
       if (signal.aborted || (!isAbandoned && (await readJournal(host, vmidOf(guest)))?.set !== undefined)) throw error;
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });

@@ -110,7 +110,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
       drivers: { quiesce: async () => async () => {} },
       stopped: {
         isAtRest: async () => true,
-        whileStopped: (_guest: string, _name: string, work: () => Promise<void>) => work(),
+        whileStopped: (_guest: string, _restore: object, work: () => Promise<void>) => work(),
       },
     };
     const sets = new ConsistentSets({
