@@ -73,8 +73,6 @@ describe("what a node tells of itself", { skip }, () => {
       usage: () => undefined,
       confinement: () => undefined,
       qdevice: () => undefined,
-      fencing: () => undefined,
-      prechecks: () => undefined,
       found: {} as FoundHere,
       onWritten: (before, now) => news.tell(before, now),
     });

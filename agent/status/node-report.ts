@@ -31,14 +31,14 @@ export interface NodeReportOptions
   readonly machines?: () => NodeFacts["machines"];
   readonly containers?: () => NodeFacts["containers"];
   readonly found: FoundHere;
-  readonly fencing: () => NodeFacts["fencing"];
   readonly qdevice: () => NodeFacts["qdevice"];
-  readonly prechecks: () => NodeFacts["prechecks"];
   /** Default: as the kernel says. */
   readonly hardware?: Hardware;
   /** Called after the status was written, with the new status and the one before. */
   readonly onWritten: (before: ClusterNodeStatus | undefined, now: ClusterNodeStatus) => void;
 }
+
+type Answers = () => Pick<NodeFacts, "fencing" | "prechecks">;
 
 const CAPACITY_MS = 60_000;
 
@@ -48,6 +48,7 @@ export class NodeReport {
   readonly #hardware: Hardware;
   #mode: ReportedMode = "Idle";
   #epoch: number | undefined;
+  #answers: Answers | undefined;
   #written: ClusterNodeStatus | undefined;
   #writing: Promise<void> = Promise.resolve();
   #capacity: { readonly at: number; readonly is: NodeFacts["capacity"] } | undefined;
@@ -55,6 +56,11 @@ export class NodeReport {
   constructor(options: NodeReportOptions) {
     this.#options = options;
     this.#hardware = options.hardware ?? { addresses: hostAddresses, capacity: hostCapacity };
+  }
+
+  /** Adds the facts of the parts that write this report themselves, and so are built after it. */
+  include(answers: Answers): void {
+    this.#answers = answers;
   }
 
   /** The state of the LRM. */
@@ -121,9 +127,7 @@ export class NodeReport {
       transfer,
       usage,
       confinement,
-      fencing,
       qdevice,
-      prechecks,
     } = this.#options;
     const watchdog = keeper.status;
     const message = keeper.armingProblem ?? keeper.problem ?? watchdog?.error;
@@ -166,9 +170,8 @@ export class NodeReport {
       confinement: confinement(),
       machines: this.#options.machines?.(),
       containers: this.#options.containers?.(),
-      fencing: fencing() ?? {},
       qdevice: qdevice(),
-      prechecks: prechecks(),
+      ...this.#answers?.(),
       signIn: client.clientCertificate && signInBy(client.clientCertificate, clock.wallMs()),
     };
   }
