@@ -11,7 +11,7 @@ import {
   POLICY_LABEL,
   volumesOf,
 } from "../../crds/index.ts";
-import { rfc3339, type WatchCache } from "../../kube/index.ts";
+import { ConflictError, rfc3339, type WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { runReconciler, watchOf } from "../runtime/index.ts";
@@ -174,6 +174,7 @@ export class GuestSnapshots {
       await this.#show(look, object);
     } catch (error) {
       signal.throwIfAborted();
+      if (error instanceof ConflictError) throw error;
       const { reason, message } = classify(error);
       await say(this.#parts, object, {}, { type, status: "False", reason, message });
       throw error;
