@@ -20,6 +20,7 @@ import {
   ownerId,
   type Stamp,
   timeInName,
+  usableSet,
   type Version,
   type VersionRef,
   type VolumeState,
@@ -177,7 +178,9 @@ export class Receiver {
         // The sender asks again in each run, so these go when their time is over.
         const history = state.versions.filter((version) => version.job === job);
         const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
-        const keptIds = new Set([...kept].map(({ id }) => id));
+        // Another host of the peer may have rolled some volumes back since the sender has listed them.
+        const whole = usableSet(context.states, context.states.length)?.name;
+        const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
       }
       // Nothing that a peer sends destroys what this site wrote.
