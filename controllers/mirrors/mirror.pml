@@ -111,7 +111,8 @@ end:
 #endif
   :: d_step { decides && me.phase == Demoting && atRest -> me.phase = Following }
   :: d_step { decides && me.phase == Releasing && atRest && me.diskEpoch == me.epoch -> me.phase = Released }
-  :: d_step { decides && me.phase == Released && isPrimary(me.peer.phase) && me.peer.epoch == me.epoch -> me.phase = Following }
+  :: d_step { decides && (me.phase == Released || me.phase == Releasing && atRest) && isPrimary(me.peer.phase) && me.peer.epoch == me.epoch ->
+       me.phase = Following }
   :: d_step { decides && (me.phase == Released || me.phase == Following) && isFresh && me.peer.phase == Released && me.peer.epoch > me.epoch ->
        become(Promoting, me.peer.epoch);
 #ifdef TAKES_UNASKED

@@ -147,6 +147,8 @@ const AT_PEER: Partial<Record<MirrorPhase, string>> = {
   Active: "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why",
   Stopping: "the peer stops the guest",
   Sending: "the peer sends the rest",
+  Releasing:
+    "the peer releases the guest. If this lasts, its host there is lost: delete this Promotion, and promote unplanned here",
   Released:
     "the peer has given the guest up. If this lasts, no host here has its last data: delete this Promotion, and promote it unplanned at the peer",
 };

@@ -169,8 +169,8 @@ function hasOtherVolumes(guest: Guest | undefined, definition: string | undefine
 }
 
 /** The peer asks for the guest, and has got a run since. */
-function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
-  const hasRun = sent !== undefined && sent.epoch === epoch && sent.runNow === runBefore(peer?.request ?? "");
+function isCaughtUp({ status: { sent, epoch, peer, transfer, handover } = {} }: GuestMirror): boolean {
+  const hasRun = sent !== undefined && sent.epoch === epoch && sent.runNow === runBefore(peer?.request ?? "", handover);
   return hasRun && transfer?.state !== "Failed";
 }
 
@@ -184,8 +184,9 @@ function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefin
     : undefined;
 }
 
-function runBefore(request: string): string {
-  return `${BEFORE_HANDOVER}${request}`.slice(0, 64);
+/** @param handover the last one that began. If it is abandoned, another run is due, and then another handover */
+function runBefore(request: string, handover: string | undefined): string {
+  return `${BEFORE_HANDOVER}${request}`.slice(0, 54) + (handover === undefined ? "" : `-${handover.slice(0, 8)}`);
 }
 
 /** A host that was up together with a witness becomes one. So hosts may reboot in turns while the peer is away. */
@@ -205,7 +206,7 @@ export function isUnselected(site: Site, record: GuestMirror, guest: Guest | und
   return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
 
-function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase, epoch }: Standing) {
+function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase, epoch, handover }: Standing) {
   const { peer, sent, ...was } = record.status ?? {};
   const mirror = mirrorOf(site, record, guest);
   const isLeft = isUnselected(site, record, guest);
@@ -216,7 +217,8 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, {
   if (found === undefined) return { mirrorName };
   const { runNow: asked, ...rest } = found;
   const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
-  const runNow = request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runBefore(request);
+  const runNow =
+    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runBefore(request, handover);
   const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
   const isScheduled =
     phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
@@ -265,9 +267,12 @@ function definitionOf(
   site: Site,
   { status }: GuestMirror,
   guest: Guest | undefined,
-  { phase }: Standing,
+  { phase, epoch }: Standing,
 ): string | undefined {
   const { definition, peer, phase: before } = status ?? {};
+  // Once the peer has run the guest, this one is outdated, and must not replace the peer's after a failed handover.
+  if (phase === "Following" && peer?.phase === "Active" && peer.epoch === epoch && peer.definition !== undefined)
+    return undefined;
   if (phase === "Promoting") return peer?.definition === undefined ? definition : undefined;
   // The request to start it again is written together with this status.
   const isStarting = before !== undefined && before !== "Active";

@@ -156,14 +156,19 @@ const RULES: Readonly<Record<MirrorPhase | "Unknown", (now: Standing, facts: Fac
     return giveUp(now, facts) ?? (isSent && facts.isFresh ? { phase: "Releasing", epoch: now.epoch + 1 } : undefined);
   },
   Demoting: (_, { isAtRest }) => (isAtRest ? { phase: "Following" } : undefined),
-  Releasing: ({ epoch }, { isAtRest, held }) =>
-    isAtRest && held?.role === "Standby" && held.epoch === epoch ? { phase: "Released" } : undefined,
-  Released: (now, facts) =>
-    facts.peer?.role === "Primary" && facts.peer.epoch === now.epoch
-      ? { phase: "Following", handover: undefined }
-      : take(now, facts),
+  Releasing: (now, facts) => {
+    const { isAtRest, held } = facts;
+    if (!isAtRest) return undefined;
+    // If the host with the disks is lost, an unplanned Promotion at the peer ends the wait.
+    return held?.role === "Standby" && held.epoch === now.epoch ? { phase: "Released" } : follow(now, facts);
+  },
+  Released: (now, facts) => follow(now, facts) ?? take(now, facts),
   Following: take,
 };
+
+function follow({ epoch }: Standing, { peer }: Facts): Change {
+  return peer?.role === "Primary" && peer.epoch === epoch ? { phase: "Following", handover: undefined } : undefined;
+}
 
 function isAsked({ epoch }: Standing, { peer, isFresh }: Facts): boolean {
   return isFresh && peer?.role === "Standby" && peer.request !== undefined && peer.epoch === epoch;

@@ -1,0 +1,46 @@
+/** Planned promotions that are abandoned, or lose a host permanently. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { GUESTS, MIRRORS, PROMOTIONS } from "../../crds/index.ts";
+import { edit, outcomeOf } from "./admin.ts";
+import { GUEST, TwoSites } from "./two-sites.ts";
+
+/** Hands the guest over to `to`, and takes the power of that host when a site reaches the phase. */
+async function loseHost(sites, to, phase, site) {
+  sites.onPhase = (_, reached) => reached === phase && sites.time.after(0, () => site.powerOff(site.nodes.slice(0, 1)));
+  const promotion = sites.promote(to);
+  await sites.run(90);
+  sites.onPhase = () => undefined;
+  assert.deepEqual([sites.runsAt, promotion().status.phase], ["", "Running"]);
+  await to.admin.delete(PROMOTIONS, promotion().metadata);
+}
+
+it("an unplanned promotion ends a handover whose old host is lost after the last run", async () => {
+  using sites = await TwoSites.mirrored({ hosts: 3 });
+  await loseHost(sites, sites.b, "Releasing", sites.a);
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+  assert.deepEqual([sites.starts.at(-1), sites.violations], [{ node: "b1", hasAll: true }, []]);
+});
+
+it("a guest that returns from a failed handover keeps its definition, not that of its earlier stay at the peer", async () => {
+  using sites = await TwoSites.mirrored({ hosts: 3 });
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b)), "Completed");
+  await edit(sites.b, GUESTS, GUEST, { spec: { startOrder: 7 } });
+  await sites.run(15);
+  await loseHost(sites, sites.a, "Releasing", sites.a);
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b, "Unplanned")), "Completed");
+  assert.deepEqual([sites.runsAt, sites.b.api.all(GUESTS)[0].spec.startOrder, sites.violations], ["b", 7, []]);
+});
+
+it("an abandoned handover begins again without a scheduled run", async () => {
+  using sites = await TwoSites.mirrored();
+  await edit(sites.a, MIRRORS, sites.a.api.all(MIRRORS)[0].metadata.name, { spec: { suspend: true } });
+  const phases = [];
+  sites.onPhase = (site, phase) => {
+    if (site !== sites.a) return;
+    phases.push(phase);
+    sites.disks.setPool("b1", phases.length === 2 ? "Full" : "Available");
+  };
+  assert.equal(await outcomeOf(sites, sites.promote(sites.b), 300), "Completed");
+  assert.deepEqual([phases.slice(0, 4), sites.violations], [["Stopping", "Sending", "Active", "Stopping"], []]);
+});
