@@ -125,7 +125,8 @@ export class Disks {
   declared(name: string, before: readonly string[], after: readonly string[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
-    for (const volume of before) guest.removed.add(volume);
+    // A Guest that is applied again may lack a volume that was added to the earlier object.
+    for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
     this.attach(name, guest.volumes);
   }
