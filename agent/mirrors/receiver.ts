@@ -16,11 +16,11 @@ import {
   asStamp,
   inspectVolumes,
   isNeeded,
+  latestSet,
   makerOf,
   ownerId,
   type Stamp,
   timeInName,
-  usableSet,
   type Version,
   type VersionRef,
   type VolumeState,
@@ -179,7 +179,7 @@ export class Receiver {
         const history = state.versions.filter((version) => version.job === job);
         const kept = keptUntilNow(history, grant.peer.spec.accept?.minimumRetention ?? "", this.#parts.clock.wallMs());
         // Another host of the peer may have rolled some volumes back since the sender has listed them.
-        const whole = usableSet(context.states, context.states.length)?.name;
+        const whole = latestSet(context.states)?.name;
         const keptIds = new Set([...kept, ...history.filter(({ name }) => name === whole)].map(({ id }) => id));
         return { op: "discard", ...target, versions: present.map(own).filter(({ id }) => !keptIds.has(id)) };
       }

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
   backedUpVolumes,
+  bytesOf,
   type ClusterPeer,
   type Guest,
   type GuestSpec,
@@ -152,11 +153,16 @@ export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { cloudInit: _, ...ownMachine } = omitted(local.machine ?? {}, PORTABLE.machine) as { cloudInit?: unknown };
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);
   const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
-  const own = (name: string) => omitted(local.volumes?.find((volume) => volume.name === name) ?? {}, PORTABLE.volume);
+  const mergedVolume = (volume: (typeof volumes)[number]) => {
+    const own = local.volumes?.find(({ name }) => name === volume.name);
+    // The peer may not have learned that it was grown here, and a volume cannot shrink.
+    const isLarger = own !== undefined && bytesOf(own.size) > bytesOf(volume.size);
+    return { ...omitted(own ?? {}, PORTABLE.volume), ...volume, ...(isLarger && { size: own.size }) };
+  };
   return {
     ...omitted(local, [...PORTABLE.spec, "machine", "container"]),
     ...theirs,
-    volumes: volumes.map((volume) => ({ ...own(volume.name), ...volume })),
+    volumes: volumes.map(mergedVolume),
     ...(machine && { machine: { ...ownMachine, ...machine, ...(cloudInit && { cloudInit }) } }),
     ...(container && { container: { ...omitted(local.container ?? {}, PORTABLE.container), ...container } }),
   };

@@ -133,6 +133,11 @@ describe("a definition from the peer", () => {
       assert.throws(() => accepted(text, peer(), undefined), /cannot be read/, text);
   });
 
+  it("does not shrink a volume that was grown here", () => {
+    const [large, small] = ["2Gi", "1Gi"].map((size) => guest({ volumes: [{ ...ROOT, size }] }).spec);
+    for (const spec of [merged(large, small), merged(small, large)]) assert.equal(spec.volumes?.[0]?.size, "2Gi");
+  });
+
   it("changes a Guest of this site, and leaves it what does not travel", () => {
     const cloudInit = { user: "old", password: { secretName: "s", key: "k" } };
     const local = guest({

@@ -169,8 +169,12 @@ function hasOtherVolumes(guest: Guest | undefined, definition: string | undefine
 }
 
 /** The peer asks for the guest, and has got a run since. */
-function isCaughtUp({ status: { sent, epoch, peer, transfer, handover } = {} }: GuestMirror): boolean {
-  const hasRun = sent !== undefined && sent.epoch === epoch && sent.runNow === runBefore(peer?.request ?? "", handover);
+function isCaughtUp({ status: { sent, epoch, peer, transfer } = {} }: GuestMirror): boolean {
+  const hasRun =
+    sent !== undefined &&
+    sent.epoch === epoch &&
+    peer?.request !== undefined &&
+    sent.runNow?.startsWith(runBefore(peer.request)) === true;
   return hasRun && transfer?.state !== "Failed";
 }
 
@@ -184,9 +188,15 @@ function whyNotStoppable(site: Site, guest: Guest | undefined): string | undefin
     : undefined;
 }
 
-/** @param handover the last one that began. If it is abandoned, another run is due, and then another handover */
-function runBefore(request: string, handover: string | undefined): string {
-  return `${BEFORE_HANDOVER}${request}`.slice(0, 54) + (handover === undefined ? "" : `-${handover.slice(0, 8)}`);
+function runBefore(request: string): string {
+  return `${BEFORE_HANDOVER}${request}`.slice(0, 58);
+}
+
+/** The run that a request causes. An abandoned handover is repeated once; further attempts follow scheduled runs. */
+function runFor(request: string, { phase: before, settings }: GuestMirrorStatus, { phase }: Standing): string {
+  const again = `${runBefore(request)}-again`;
+  const isAbandoned = phase === "Active" && (before === "Stopping" || before === "Sending");
+  return isAbandoned || settings?.runNow === again ? again : runBefore(request);
 }
 
 /** A host that was up together with a witness becomes one. So hosts may reboot in turns while the peer is away. */
@@ -206,7 +216,8 @@ export function isUnselected(site: Site, record: GuestMirror, guest: Guest | und
   return record.status?.selected === true && guest !== undefined && mirrorOf(site, record, guest) === undefined;
 }
 
-function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase, epoch, handover }: Standing) {
+function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: Standing) {
+  const { phase, epoch } = standing;
   const { peer, sent, ...was } = record.status ?? {};
   const mirror = mirrorOf(site, record, guest);
   const isLeft = isUnselected(site, record, guest);
@@ -218,7 +229,7 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, {
   const { runNow: asked, ...rest } = found;
   const request = roleOf(phase) === "Primary" && peer?.epoch === epoch ? peer.request : undefined;
   const runNow =
-    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runBefore(request, handover);
+    request === undefined ? (asked?.startsWith(BEFORE_HANDOVER) ? undefined : asked) : runFor(request, was, standing);
   const settings = { ...rest, ...(runNow !== undefined && { runNow }), ...(isLeft && { suspend: true }) };
   const isScheduled =
     phase === "Active" && sent?.epoch === epoch && !settings.suspend && settings.intervalSeconds === undefined;
