@@ -54,6 +54,7 @@ test("a clone that is left is halted, and deleted only when no start is under wa
   assert.match(planned({ guests: [clone({ state: "Running" })] }), /Halted/);
   assert.doesNotMatch(planned(halted("Started")), /delete/);
   assert.match(planned(halted("Stopped")), /delete/);
+  assert.match(planned({ guests: [clone({ state: "Unknown" }, { runStrategy: "Halted" })] }), /delete/, "a lost host");
   assert.doesNotMatch(planned({ guests: [clone({}, { source: undefined })] }), /Halted/);
 });
 

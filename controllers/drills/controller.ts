@@ -219,6 +219,8 @@ function removal(clone: Guest): Work {
       { metadata: { uid: metadata.uid }, spec: { runStrategy: "Halted" } },
       MANAGERS.drills,
     );
+  // Its host is lost. If it returns, it kills the clone.
+  if (status?.state === "Unknown") return remove(GUESTS, clone);
   // Deleting a Guest does not stop it, and a start may still be under way.
   const isDown = ["Stopped", "Failed", undefined].includes(status?.state);
   return isDown && ["Stopped", "Error", undefined].includes(status?.lifecycle?.state) ? remove(GUESTS, clone) : NOTHING;
