@@ -159,8 +159,8 @@ export async function closeLeftSnapshots({ caches, storages, log }: BackupParts)
 
 /** Destroys the snapshots of backups that no Backup needs. @throws QuorateError Locked: ask again later */
 export async function releaseSnapshots(parts: BackupParts, guest: Guest): Promise<void> {
-  const volumes = volumeRefs(guest);
-  if (!hasSnapshots(parts, volumes)) return;
+  const volumes = volumeRefs(guest).filter((volume) => hasSnapshots(parts, [volume]));
+  if (volumes.length === 0) return;
   const sets = (await parts.sets.list(volumes)).filter(({ name }) => name.includes(`-${USER}-`));
   if (sets.length === 0) return;
   const { items } = await parts.client.list(BACKUPS, {

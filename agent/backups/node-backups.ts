@@ -9,7 +9,14 @@ import {
   RESTORES,
   type Restore,
 } from "../../crds/index.ts";
-import { backoffMs, type KubeObject, type ResourceType, type WatchCache, WorkQueue } from "../../kube/index.ts";
+import {
+  backoffMs,
+  ConflictError,
+  type KubeObject,
+  type ResourceType,
+  type WatchCache,
+  WorkQueue,
+} from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { KeyedMutex, patchStatus, watchOf } from "../runtime/index.ts";
 import type { BackupChoice } from "../snapshots/index.ts";
@@ -188,8 +195,13 @@ export class NodeBackups {
       const status = await outcome(signal);
       for (;;) {
         try {
-          return await patchStatus(parts, type, object, status);
+          // The controllers may have failed it while this node was cut off, and the guest may have failed over.
+          const now = (await parts.client.get(type, object.metadata)) as Backup | Restore | undefined;
+          if (now?.status?.nodeName !== parts.node || now.status.phase === "Failed") return;
+          return await patchStatus(parts, type, object, status, now.metadata);
         } catch (error) {
+          signal.throwIfAborted();
+          if (error instanceof ConflictError) continue;
           parts.log.warn({ name: object.metadata.name }, `its result is not written yet: ${classify(error).message}`);
           await parts.clock.sleep(5_000, signal);
         }

@@ -36,7 +36,7 @@ export function planRestore(world: World, restore: Restore): Work[] {
     toPhase(world, RESTORES, restore, phase, { reason, message }, { nodeName, ...(guestName && { guestName }) });
   const guest = world.guests.find((each) => each.metadata.name === guestName);
   if (guest !== undefined && guest.metadata.annotations?.[RESTORE_ANNOTATION] === metadata.uid)
-    return [...keepHardware(restore, guest), ...follow(guest, to)];
+    return [...keepHardware(restore, guest), ...follow(world, guest, to)];
   if (status.phase === "Running" && !spec.inPlace)
     return to("Failed", "UnknownGuest", `Guest "${guestName}" was deleted`);
   if (status.phase === "Running") return followInPlace(world, restore, guest, to);
@@ -126,13 +126,17 @@ function mark({ metadata }: Restore): Work[] {
     : [patch(RESTORES, metadata, change, MANAGERS.backups)];
 }
 
-function follow(guest: Guest, to: To): Work[] {
+function follow(world: World, guest: Guest, to: To): Work[] {
   const { name } = guest.metadata;
   const { nodeName, source } = guest.status ?? {};
   const { state, reason = "Downloading", message = "its disks are downloaded" } = source ?? {};
   if (state === "Filled" && hadDisks(guest))
     return to("Completed", "Completed", `Guest "${name}" has the disks of the backup`, nodeName);
   if (state === "Failed") return to("Failed", reason, `${message}. Guest "${name}" tries again until it is deleted`);
+  if (nodeName !== undefined && world.isLost(nodeName)) {
+    const lost = `${nodeName} does not answer; the restore resumes when it is back. Or delete Guest "${name}", and restore again`;
+    return to("Running", "NodeLost", lost, nodeName);
+  }
   const unplaced = nodeName === undefined ? findCondition(guest, "Ready") : undefined;
   return to("Running", unplaced?.reason ?? reason, unplaced?.message ?? message, nodeName);
 }
