@@ -165,7 +165,11 @@ spec:
                       title: SnapshotRestoreState
                       type: string
                       enum: [Running, Succeeded, Failed]
-                      description: "Running: the guest cannot start until it has ended. Failed: no disk was changed."
+                      description: "Running: the guest cannot start until it has ended. Failed: no disk was changed, or the guest has left the node."
+                    nodeName:
+                      type: string
+                      maxLength: 253
+                      description: The node whose disks were restored.
                     message:
                       type: string
                       maxLength: 1024

@@ -6113,9 +6113,13 @@ export interface SnapshotRestore {
    */
   request: number;
   /**
-   * Running: the guest cannot start until it has ended. Failed: no disk was changed.
+   * Running: the guest cannot start until it has ended. Failed: no disk was changed, or the guest has left the node.
    */
   state: SnapshotRestoreState;
+  /**
+   * The node whose disks were restored.
+   */
+  nodeName?: string;
   /**
    * What happened, and what to do.
    */
@@ -6123,7 +6127,7 @@ export interface SnapshotRestore {
 }
 
 /**
- * Running: the guest cannot start until it has ended. Failed: no disk was changed.
+ * Running: the guest cannot start until it has ended. Failed: no disk was changed, or the guest has left the node.
  */
 export type SnapshotRestoreState = "Running" | "Succeeded" | "Failed";
 export const SnapshotRestoreState = ["Running", "Succeeded", "Failed"] as const;

@@ -147,7 +147,7 @@ export class GuestSnapshots {
     const { host, sets } = this.#parts;
     if (isUnwanted) await rememberDeleted(host, vmidOf(look.guest), set);
     if (isUnwanted || facts === undefined) {
-      await sets.release(look.volumes, set);
+      await this.#release(look, set, facts);
       look.sets = look.sets.filter(({ name }) => name !== set);
     } else {
       if (look.objects.some(({ status }) => status?.snapshotName === set)) return;
@@ -156,6 +156,16 @@ export class GuestSnapshots {
       if (look.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
     await this.#records.forget(set);
+  }
+
+  /** Also on the volumes of the snapshot that have left the spec since. */
+  #release({ guest, volumes }: Look, set: string, facts: Facts | undefined): Promise<void> {
+    const { sets, storages } = this.#parts;
+    const removed = (facts?.volumes ?? [])
+      .filter(({ name }) => !volumes.some(({ volume }) => volume === name))
+      .filter(({ storageName }) => storages.of(storageName)?.snapshots !== undefined)
+      .map(({ name, storageName }) => ({ vmid: vmidOf(guest), volume: name, storage: storageName }));
+    return sets.release([...volumes, ...removed], set);
   }
 
   async #bring(look: Look, i: number, signal: AbortSignal): Promise<void> {
@@ -183,7 +193,10 @@ export class GuestSnapshots {
 
   async #destroy(look: Look, object: GuestSnapshot): Promise<void> {
     const set = object.status?.snapshotName ?? this.#earlier(look, object)?.set;
-    if (set !== undefined && vmidOfSet(set) === vmidOf(look.guest)) await this.#parts.sets.release(look.volumes, set);
+    // Without the name in the status, no host would remove it from the copies.
+    if (set !== undefined && set !== object.status?.snapshotName)
+      object = await say(this.#parts, object, { snapshotName: set });
+    if (set !== undefined && vmidOfSet(set) === vmidOf(look.guest)) await this.#release(look, set, object.status);
     look.sets = look.sets.filter(({ name }) => name !== set);
     const message = `it is destroyed on ${this.#parts.node}`;
     await say(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });

@@ -71,3 +71,17 @@ test("an agent that stops during a restore reports no failure, and leaves it to 
   await assert.rejects(restoreAsAsked(parts, guest, [object], new Map(), end.signal), { name: "AbortError" });
   assert.deepEqual(written, []);
 });
+
+test("a restore is not confirmed after the guest has left the node that did it", async () => {
+  const confirmed = async (restoredOn, guestOn) => {
+    const guest = { metadata: { name: "web1" }, status: { vmid: 100, nodeName: guestOn } };
+    const client = { get: async () => guest, applyStatus: async (_, object) => object };
+    const parts = { node: "n2", clock: systemClock, host: { readFile: async () => undefined }, client, sendLast() {} };
+    const status = { nodeName: "n2", restore: { request: 1, state: "Succeeded", nodeName: restoredOn } };
+    const objects = [{ metadata: { name: "before", namespace: "lab", uid: "u" }, spec: { restoreRequest: 1 }, status }];
+    await restoreAsAsked(parts, guest, objects, new Map(), new AbortController().signal);
+    return objects[0].status.restore.state;
+  };
+  const states = [await confirmed("n2", "n2"), await confirmed("n1", "n2"), await confirmed("n2", "n3")];
+  assert.deepEqual(states, ["Succeeded", "Failed", "Failed"]);
+});

@@ -16,7 +16,7 @@ export async function restoreAsAsked(
   records: Pick<SnapshotRecords, "get">,
   signal: AbortSignal,
 ): Promise<void> {
-  const { host, node, sets, stopped, sendLast } = parts;
+  const { host, node, sets, stopped } = parts;
   const answer = async (i: number, restore: SnapshotRestore) => {
     const object = objects[i];
     if (object?.status?.nodeName === node) objects[i] = await say(parts, object, { restore });
@@ -28,7 +28,7 @@ export async function restoreAsAsked(
     try {
       await sets.restore({ ...journal, volumes }, signal, {
         begun: async () => objects[i]?.status?.restore?.request === request || answer(i, { request, state: "Running" }),
-        done: () => answer(i, { request, state: "Succeeded" }),
+        done: () => answer(i, { request, state: "Succeeded", nodeName: node }),
       });
     } catch (error) {
       signal.throwIfAborted();
@@ -67,13 +67,28 @@ export async function restoreAsAsked(
       await answer(i, { request, state: "Failed", message: classify(error).message.slice(0, 1024) });
     }
   }
-  // The message comes last, when a failover would no longer undo the restore.
-  for (const [i, { status: { restore, nodeName, volumes = [] } = {} }] of objects.entries()) {
-    if (nodeName !== node || restore?.state !== "Succeeded" || restore.message !== undefined) continue;
-    await sendLast(guest, signal);
-    const names = volumes.map(({ name }) => name).join(", ");
-    await answer(i, { ...restore, message: `restored: ${names}; their earlier content is kept as RecoveryPoints` });
+  for (const [i, { status: { restore, nodeName, volumes = [] } = {} }] of objects.entries())
+    if (nodeName === node && restore?.state === "Succeeded" && restore.message === undefined)
+      await answer(i, await confirm(parts, guest, restore, volumes, signal));
+}
+
+/** The message comes last, when a failover would not undo the restore. */
+async function confirm(
+  { client, node, sendLast }: SnapshotParts,
+  guest: Guest,
+  restore: SnapshotRestore,
+  volumes: readonly { readonly name: string }[],
+  signal: AbortSignal,
+): Promise<SnapshotRestore> {
+  const { nodeName: restoredOn = node } = restore;
+  if (restoredOn === node) await sendLast(guest, signal);
+  const now = await client.get(GUESTS, guest.metadata);
+  if (restoredOn !== node || now?.status?.nodeName !== node) {
+    const message = `the guest has left ${restoredOn}, perhaps with its data from before the restore; restore again`;
+    return { ...restore, state: "Failed", message };
   }
+  const names = volumes.map(({ name }) => name).join(", ");
+  return { ...restore, message: `restored: ${names}; their earlier content is kept as RecoveryPoints` };
 }
 
 /** A guest that has run elsewhere since went on from a copy. The journal stays until replication has replaced the mixture here. */

@@ -140,6 +140,8 @@ export class GuestSources {
   /** With its volumes in its status, it is a stopped guest like any other: its disks count as its newest data, and are replicated and moved. */
   async #finish(known: Guest, { dataTime, filled }: Fill): Promise<void> {
     const guest = await this.#say(known, { state: "Filled", ...(dataTime !== undefined && { dataTime }) });
+    // It may have been bound to another node meanwhile, which fills its own disks.
+    if (guest.status?.nodeName !== this.#options.node) return;
     const volumes = volumesOf(guest)
       .filter(({ name }) => filled.includes(name))
       .map(({ name, storageName, size }) => ({ name, storageName, size }));
