@@ -5516,6 +5516,10 @@ export interface ReplicaCopy {
    */
   creationTime: string;
   /**
+   * Earlier snapshots of GuestSnapshots that it lacks, and that no run can send.
+   */
+  missingSnapshotNames?: string[];
+  /**
    * The volumes that it has. Absent if an earlier release made it.
    */
   volumeNames?: string[];

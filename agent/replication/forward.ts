@@ -2,6 +2,7 @@ import { systemClock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import {
   inspectVolumes,
+  isUserId,
   jobVmid,
   makerOf,
   type Others,
@@ -61,7 +62,9 @@ export function forward(
       if (disk === undefined || copy === undefined || storage === undefined || newest === undefined) continue;
       const had = copy.versions.find(({ id }) => id === newest.id);
       if (had === undefined) {
-        const earlier = disk.versions.filter((version) => version.job === job && version.order < newest.order);
+        // Users' snapshots from the time as the primary could not be sent later.
+        const isCarried = (version: Version) => version.job === job || (isUserId(version.job) && version.holds > 0);
+        const earlier = disk.versions.filter((version) => isCarried(version) && version.order < newest.order);
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
         // The mirror began again on this node while the target was away.

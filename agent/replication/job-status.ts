@@ -23,6 +23,8 @@ export type Owned = Pick<
 
 /** Everybody who watches jobs gets this log. The agent's own log has the whole one. */
 const LOG_CHARACTERS = 2_000;
+/** As in the CRD. */
+const MOST_MISSING = 64;
 const LOG_LINE = 300;
 const MESSAGE = 1000;
 /** The condition types that runs write. */
@@ -141,6 +143,7 @@ export function succeeded(
         snapshotName: success.snapshot,
         creationTime: rfc3339(dataMs),
         volumeNames: success.volumes.map(({ volume }) => volume),
+        ...(success.missing && { missingSnapshotNames: success.missing.slice(-MOST_MISSING) }),
       },
     ],
     ...(first === undefined ? {} : { baseGuid: first.id }),

@@ -71,6 +71,8 @@ export interface ReplicationSuccess {
   }[];
   readonly bytes: number;
   readonly durationSeconds: number;
+  /** Users' snapshots that the copy has skipped, for example while it was a standby copy. Absent: none. */
+  readonly missing?: readonly string[];
 }
 
 export type ReplicationResult =

@@ -6,6 +6,7 @@ import {
   type GuestVolume,
   inspectVolumes,
   isOwnerId,
+  isUserId,
   jobVmid,
   nextStamp,
   type Others,
@@ -64,6 +65,13 @@ export async function replicate(
   }
 }
 
+function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]): Pick<ReplicationSuccess, "missing"> {
+  const missing = disks.flatMap(({ versions }, i) =>
+    versions.filter(({ job, id }) => isUserId(job) && !copies[i]?.versions.some((there) => there.id === id)),
+  );
+  return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
+}
+
 const IN_THE_WAY: readonly ConflictReason[] = [
   "NameTaken",
   "NoCommonBase",
@@ -112,9 +120,10 @@ class Run {
     const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
     let volumes: VolumeRun[] = [];
     let name = "";
+    let disks: VolumeState[] = [];
     try {
       await this.#turns.take(async () => {
-        const disks = await this.#inspect();
+        disks = await this.#inspect();
         volumes = this.#plan(disks, before);
         endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
         for (const volume of volumes) await volume.prepare();
@@ -135,6 +144,7 @@ class Run {
       volumes: sent.map(({ createdAt: _, ...volume }) => volume),
       bytes,
       durationSeconds: (this.#clock.elapsedMs() - startedMs) / 1000,
+      ...missingOn(after, disks),
     };
     this.#log.add(`${name} is on ${target}: ${bytes} bytes in ${success.durationSeconds} s`);
     await this.#parts.record(success, this.#log.lines);
@@ -166,7 +176,8 @@ class Run {
     });
     const confirmed = stamp && (await confirmUnchanged(this.#request, this.#parts, compared, stamp));
     if (confirmed === undefined) return undefined;
-    const success = { ...confirmed, durationSeconds: (this.#clock.elapsedMs() - startedMs) / 1000 };
+    const durationSeconds = (this.#clock.elapsedMs() - startedMs) / 1000;
+    const success = { ...confirmed, durationSeconds, ...missingOn(copies, disks) };
     this.#log.add(`nothing was written since ${success.snapshot}, which ${this.#request.target} has`);
     await this.#parts.record(success, this.#log.lines);
     return success;

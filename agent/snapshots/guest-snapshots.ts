@@ -85,6 +85,7 @@ export class GuestSnapshots {
       const waits = own.some((object) => findCondition(object, "Replicated")?.reason === "Pending");
       const copies = (own.length === 0 ? [] : (jobs.get(name) ?? [])).map(({ status: of }) => [
         of?.targetNodeName,
+        of?.copies?.map(({ missingSnapshotNames }) => missingSnapshotNames),
         waits && of?.copies?.map(({ snapshotName }) => snapshotName),
       ]);
       // Not the message of a failure: it may differ with each try, which would then follow at once.

@@ -44,20 +44,27 @@ export function reachOf(
 ) {
   const later = new Set(sets.slice(sets.indexOf(set)).map(({ name }) => name));
   const known = new Set(sets.map(({ name }) => name));
+  const copies = jobs.flatMap(({ status }) => status?.copies ?? []);
+  const skipped = copies.flatMap((copy) => (copy.missingSnapshotNames?.includes(set.name) ? copy.nodeName : []));
   // The newest snapshot of a copy may be gone here. Then only the clock is left.
-  const has = jobs
-    .flatMap(({ status }) => status?.copies ?? [])
+  const has = copies
+    .filter(({ nodeName }) => !skipped.includes(nodeName))
     .filter(({ snapshotName = "", creationTime }) =>
       known.has(snapshotName) ? later.has(snapshotName) : Date.parse(creationTime) > set.createdAt * 1000,
     )
     .map(({ nodeName }) => nodeName);
   const nodeNames = [...new Set([node, ...has])].sort();
   const targets = jobs.map(({ spec, status }) => status?.targetNodeName ?? spec.targetNodeName);
-  return { nodeNames, lacking: targets.filter((target) => !nodeNames.includes(target)) };
+  const lacking = targets.filter((target) => !nodeNames.includes(target));
+  return { nodeNames, lacking, skipped: lacking.filter((target) => skipped.includes(target)) };
 }
 
-export function replicated({ nodeNames, lacking }: ReturnType<typeof reachOf>): Finding {
+export function replicated({ nodeNames, lacking, skipped }: ReturnType<typeof reachOf>): Finding {
   const type = "Replicated";
+  if (skipped.length > 0 && skipped.length === lacking.length) {
+    const message = `the copy on ${skipped.join(", ")} has newer snapshots, so it cannot get this one; take another`;
+    return { type, status: "False", reason: "DataMissing", message };
+  }
   if (lacking.length > 0)
     return { type, status: "False", reason: "Pending", message: `the next run takes it to ${lacking.join(", ")}` };
   if (nodeNames.length === 1)

@@ -559,6 +559,15 @@ spec:
                         type: string
                         format: date-time
                         description: Time of the data in that snapshot.
+                      missingSnapshotNames:
+                        type: array
+                        maxItems: 64
+                        x-kubernetes-list-type: atomic
+                        description: Earlier snapshots of GuestSnapshots that it lacks, and that no run can send.
+                        items:
+                          type: string
+                          maxLength: 255
+                          description: Name of a snapshot.
                       volumeNames:
                         type: array
                         maxItems: 18
