@@ -130,7 +130,8 @@ export class Lrm {
   #lastBeat = Number.NEGATIVE_INFINITY;
   #lastReport = "";
   #membership = "";
-  #membershipSince = Number.NEGATIVE_INFINITY;
+  /** When its report of the membership last changed. A later change may be no change of members, so several count. */
+  #changedAt: readonly number[] = [];
   /** Since when each silent peer is silent. */
   #silentSince: readonly number[] = [];
   readonly #unreported = new Map<string, CommandResult>();
@@ -476,7 +477,7 @@ export class Lrm {
   #closings(now: number): number[] {
     const { fenceMs, silenceMs } = this.#options.proofDelays();
     return [
-      ...(fenceMs === undefined ? [] : [now - this.#membershipSince - fenceMs]),
+      ...(fenceMs === undefined ? [] : this.#changedAt.map((at) => now - at - fenceMs)),
       ...(silenceMs === undefined ? [] : this.#silentSince.map((since) => now - since - silenceMs)),
     ];
   }
@@ -503,7 +504,7 @@ export class Lrm {
     const around = await this.#look();
     const now = this.#options.clock.elapsedMs();
     const membership = reportWithoutAge(around.membership);
-    if (membership !== this.#membership) this.#membershipSince = now;
+    if (membership !== this.#membership) this.#changedAt = [...this.#changedAt.slice(-2), now];
     this.#silentSince = silencesIn(around.membership).map((silentMs) => now - silentMs);
     this.#membership = membership;
     const report = `${membership}\n${this.#mode}\n${formatRunningGuests(around.processes)}\n${around.moves}`;
