@@ -106,6 +106,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
       throw new QuorateError("WrongNode", message);
     }
     if (isHere && (await parts.stopped.isAtRest(bound))) await parts.sendLast(bound, signal);
+    requirePrimary(parts.locks, key.name);
     return completed(`${key.name} was restored before`);
   }
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
@@ -141,8 +142,15 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     throw notStopped(`keeps its disks: ${classify(download.signal.reason).message}; restore again`);
   });
   await parts.sendLast(guest, signal);
+  requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
+}
+
+/** A site may learn only now that its peer was promoted, whose next run replaces the restored data. */
+function requirePrimary(locks: BackupParts["locks"], guest: string): void {
+  if (!locks.isHeld(guest, "Standby")) return;
+  throw new QuorateError("NotPrimary", `the peer has become the primary of Guest "${guest}"; restore it there`);
 }
 
 /** Each disk is replaced at once or not at all. While several may be a mixture, the journal keeps the guest from being started or copied. */

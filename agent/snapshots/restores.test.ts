@@ -76,7 +76,14 @@ test("a restore is not confirmed after the guest has left the node that did it",
   const confirmed = async (restoredOn, guestOn) => {
     const guest = { metadata: { name: "web1" }, status: { vmid: 100, nodeName: guestOn } };
     const client = { get: async () => guest, applyStatus: async (_, object) => object };
-    const parts = { node: "n2", clock: systemClock, host: { readFile: async () => undefined }, client, sendLast() {} };
+    const parts = {
+      node: "n2",
+      clock: systemClock,
+      host: { readFile: async () => undefined },
+      client,
+      locks: new GuestLocks(systemClock),
+      sendLast() {},
+    };
     const status = { nodeName: "n2", restore: { request: 1, state: "Succeeded", nodeName: restoredOn } };
     const objects = [{ metadata: { name: "before", namespace: "lab", uid: "u" }, spec: { restoreRequest: 1 }, status }];
     await restoreAsAsked(parts, guest, objects, new Map(), new AbortController().signal);

@@ -74,7 +74,7 @@ export async function restoreAsAsked(
 
 /** The message comes last, when a failover would not undo the restore. */
 async function confirm(
-  { client, node, sendLast }: SnapshotParts,
+  { client, node, locks, sendLast }: SnapshotParts,
   guest: Guest,
   restore: SnapshotRestore,
   volumes: readonly { readonly name: string }[],
@@ -83,7 +83,7 @@ async function confirm(
   const { nodeName: restoredOn = node } = restore;
   if (restoredOn === node) await sendLast(guest, signal);
   const now = await client.get(GUESTS, guest.metadata);
-  if (restoredOn !== node || now?.status?.nodeName !== node) {
+  if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
     const message = `the guest has left ${restoredOn}, perhaps with its data from before the restore; restore again`;
     return { ...restore, state: "Failed", message };
   }

@@ -33,6 +33,8 @@ export interface Restored {
 
 /** Told of what happens to data. */
 export interface DiskObserver {
+  /** The other site was promoted, though this one may not know it. */
+  isSuperseded?(guest: Writer, node: string): boolean;
   /** It has opened its disks there, and has not written yet. */
   starts(guest: Writer, node: string): void;
   /** A live migration lets it go on there. It has not written yet. */
@@ -233,7 +235,7 @@ export class Disks {
     if (guest === undefined) return content;
     if (id.volume === guest.volumes[0]?.volume) {
       const record = { ...this.#next(guest, content, content?.volumes ?? []), isRestore: true } as const;
-      guest.newest = record;
+      if (this.observer?.isSuperseded?.(guest, node) !== true) guest.newest = record;
       guest.restores.push({ node, record });
     }
     const { record } = guest.restores.at(-1) ?? {};

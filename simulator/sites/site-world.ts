@@ -66,6 +66,7 @@ export class SiteWorld implements Sites {
     const { disks } = world;
     const rules = (node: string) => world.clusterOf(node).dataRules;
     disks.observer = {
+      isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
       starts: (guest, node) => rules(node).starts(guest, node),
       resumes: (guest, node) => rules(node).resumes(guest, node),
       stopped: (guest, node) => rules(node).stopped(guest, node),
