@@ -175,6 +175,12 @@ export class NodeBackups {
   /** A step ends with one write of the status. If only that write fails, the work is not done again. */
   #step(type: ResourceType, object: Backup | Restore, work: (signal: AbortSignal) => Promise<object>): [string, Task] {
     const parts = this.#parts;
+    const write = async (status: object) => {
+      // The controllers may have failed it while this node was cut off, and the guest may have failed over.
+      const now = (await parts.client.get(type, object.metadata)) as Backup | Restore | undefined;
+      const isOurs = now?.metadata.uid === object.metadata.uid && now?.status?.nodeName === parts.node;
+      if (isOurs && now.status?.phase !== "Failed") await patchStatus(parts, type, object, status, now.metadata);
+    };
     const outcome = async (signal: AbortSignal): Promise<object> => {
       for (let tries = 1; ; tries++) {
         try {
@@ -184,9 +190,7 @@ export class NodeBackups {
           signal.throwIfAborted();
           const failure = classify(error);
           if (tries === TRIES || !PASSING.has(failure.reason)) return phaseOf(parts, object, "Failed", failure);
-          await patchStatus(parts, type, object, phaseOf(parts, object, object.status?.phase ?? "", failure)).catch(
-            () => {},
-          );
+          await write(phaseOf(parts, object, object.status?.phase ?? "", failure)).catch(() => {});
           await parts.clock.sleep(backoffMs(tries + 1, BACKOFF), signal);
         }
       }
@@ -195,10 +199,7 @@ export class NodeBackups {
       const status = await outcome(signal);
       for (;;) {
         try {
-          // The controllers may have failed it while this node was cut off, and the guest may have failed over.
-          const now = (await parts.client.get(type, object.metadata)) as Backup | Restore | undefined;
-          if (now?.status?.nodeName !== parts.node || now.status.phase === "Failed") return;
-          return await patchStatus(parts, type, object, status, now.metadata);
+          return await write(status);
         } catch (error) {
           signal.throwIfAborted();
           if (error instanceof ConflictError) continue;

@@ -13,6 +13,7 @@ test("a restore whose agent was killed after it replaced the disks is sent to th
       client: { get: async () => guest },
       host: { readFile: async (path) => (path.endsWith("/restored/u") ? Buffer.from("100") : undefined) },
       storages: { of: () => ({ shared }) },
+      locks: { isHeld: () => false },
       stopped: { isAtRest: async () => isAtRest },
       sendLast: async ({ metadata }) => void sent.push(metadata.name),
     };

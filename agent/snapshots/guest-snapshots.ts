@@ -50,7 +50,7 @@ export class GuestSnapshots {
       const object = this.#watched.get(key);
       const set = object?.status?.snapshotName;
       if (object !== undefined && set !== undefined && isUnwanted(object) && this.#isOfItsGuest(object))
-        this.#unwanted.set(set, { ...recordOf(object, set), isUnwanted: true });
+        this.#unwanted.set(set, { ...recordOf(object, set, object.status), isUnwanted: true });
     });
   }
 

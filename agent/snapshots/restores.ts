@@ -84,7 +84,7 @@ async function confirm(
   if (restoredOn === node) await sendLast(guest, signal);
   const now = await client.get(GUESTS, guest.metadata);
   if (restoredOn !== node || now?.status?.nodeName !== node || locks.isHeld(guest.metadata.name, "Standby")) {
-    const message = `the guest has left ${restoredOn}, perhaps with its data from before the restore; restore again`;
+    const message = `the guest has left ${restoredOn}, perhaps before its copies had the restored data; check its data, and restore again if needed`;
     return { ...restore, state: "Failed", message };
   }
   const names = volumes.map(({ name }) => name).join(", ");

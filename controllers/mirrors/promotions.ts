@@ -144,7 +144,8 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
 }
 
 const AT_PEER: Partial<Record<MirrorPhase, string>> = {
-  Active: "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why",
+  Active:
+    "the peer sends what it has, and then stops the guest. If this lasts, its GuestMirror there says why; after a repair, delete this Promotion and promote again",
   Stopping: "the peer stops the guest",
   Sending: "the peer sends the rest",
   Releasing:
