@@ -96,17 +96,7 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   // On a node that the guest has left, the lock is refused for as long as it stays away.
   if (done === undefined && bound !== undefined && bound.status?.nodeName !== parts.node) requireOwnDisks(parts, bound);
   if (done !== undefined) {
-    const vmid = Number(done);
-    const left = await readJournal(host, vmid);
-    if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
-    // The agent may have ended before the copies had the restored data.
-    const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
-    if (bound !== undefined && !hasOwnDisks(parts, bound)) {
-      const message = `Guest "${key.name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
-      throw new QuorateError("WrongNode", message);
-    }
-    if (isHere && (await parts.stopped.isAtRest(bound))) await parts.sendLast(bound, signal);
-    requirePrimary(parts.locks, key.name);
+    await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
     return completed(`${key.name} was restored before`);
   }
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
@@ -145,6 +135,25 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   requirePrimary(locks, key.name);
   const kept = "see kubectl quorate recovery-points for what they held";
   return completed(`${key.name} has these volumes from the backup: ${filled.join(", ")}; ${kept}`);
+}
+
+/** Finishes a restore whose disks an earlier attempt has replaced. */
+async function finishEarlier(
+  parts: BackupParts,
+  { uid, vmid, name, bound }: { uid: string; vmid: number; name: string; bound: Guest | undefined },
+  signal: AbortSignal,
+): Promise<void> {
+  const { host } = parts;
+  const left = await readJournal(host, vmid);
+  if (left?.set === undefined && left?.restore === uid) await host.removeFile(journalFile(vmid));
+  // The agent may have ended before the copies had the restored data.
+  const isHere = bound?.status?.nodeName === parts.node && bound.status.lastNodeName === parts.node;
+  if (bound !== undefined && !hasOwnDisks(parts, bound)) {
+    const message = `Guest "${name}" has left ${parts.node}, perhaps with its data from before the restore; restore again`;
+    throw new QuorateError("WrongNode", message);
+  }
+  if (isHere && (await parts.stopped.isAtRest(bound))) await parts.sendLast(bound, signal);
+  requirePrimary(parts.locks, name);
 }
 
 /** A site may learn only now that its peer was promoted, whose next run replaces the restored data. */
