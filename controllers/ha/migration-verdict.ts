@@ -102,7 +102,17 @@ function atItsTurn(
   if (isSettled && record.node === target) return atTarget(migration, record);
   if (state.disarm !== undefined) return waits("Disarmed", "HA is disarmed; it begins when HA is armed again");
   if (!isSettled) return waits("GuestBusy", `"${guest}" is in state ${record.state}; it begins when that is over`);
+  if (awaitsStart(migration, record, objects))
+    return waits("GuestBusy", `"${guest}" is starting; it begins when it runs`);
   return waits("SourceNotReady", `it begins when the cluster is quorate and ${record.node} is online`);
+}
+
+/** A migration that must be live waits for a machine that is starting, as in a restart, until the start fails. */
+export function awaitsStart(migration: Migration, record: GuestRecord, { guests }: ClusterObjects): boolean {
+  const { state, command, processed } = record;
+  if (!insistsOnLive(migration) || state !== "Started" || processed === `${command.uid}/Failed`) return false;
+  const { spec, status } = guests.find(({ metadata }) => metadata.name === migration.spec.guestName) ?? {};
+  return spec?.machine !== undefined && (status?.state === "Stopped" || status?.state === "Starting");
 }
 
 /** No Migration moves a guest in Error. */

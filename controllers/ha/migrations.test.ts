@@ -216,6 +216,25 @@ describe("a migration that cannot be", () => {
     await world.until("the move", async () => (await place(world)) === "Started n2");
   });
 
+  it("that must be live waits for a machine that is starting", async () => {
+    const world = new CrmWorld({ server: memoryServer(), namespace: "moves", nodes: ["n1", "n2", "n3"] });
+    await world.start();
+    world.obeys = false;
+    await world.apply([
+      { kind: "Guest", metadata: { name: "web" }, spec: { resources: { memory: "1Gi" }, machine: {} } },
+      { kind: "HAResource", metadata: { name: "web" }, spec: {} },
+    ]);
+    await world.bind("web", "n1");
+    await world.sees("web", "n1", "Stopped");
+    await world.until("the start", async () => (await place(world)) === "Started n1");
+    await migrate(world, "live", "n2", { mode: "Live" });
+    await world.pass(3);
+    assert.match(await said(world, "live"), /^Pending Unknown GuestBusy: "web" is starting/);
+    world.obeys = true;
+    await world.pass(3);
+    assert.match(await said(world, "live"), /the agent of n1 is too old/, "it was attempted once the machine ran");
+  });
+
   it("is not live between agents of an earlier release, whose Leases report no migrations", async () => {
     const world = new CrmWorld({ server: memoryServer(), namespace: "moves", nodes: ["n1", "n2", "n3"] });
     await world.start();

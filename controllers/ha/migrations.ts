@@ -14,7 +14,15 @@ import { named } from "../../lib/named.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type ForcedVerdict, type ForceFacts, forcedVerdict } from "./forced-move.ts";
 import { figuresOf, reportsIn } from "./live-moves.ts";
-import { failed, hasBegun, isPossible, type MigrationVerdict, uidOf, verdictOf } from "./migration-verdict.ts";
+import {
+  awaitsStart,
+  failed,
+  hasBegun,
+  isPossible,
+  type MigrationVerdict,
+  uidOf,
+  verdictOf,
+} from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
 import { type CrmState, type CrmView, type GuestRequest, type RefusedRequest, tooOldForLive } from "./step/index.ts";
 
@@ -184,6 +192,7 @@ function mayBegin(migration: Migration, objects: ClusterObjects, state: CrmState
   if (force !== undefined) return false;
   const record = named(state.guests, guestName);
   if (record === undefined || record.queued !== undefined || state.disarm !== undefined) return false;
+  if (awaitsStart(migration, record, objects)) return false;
   const isSettled = record.state === "Started" || record.state === "Stopped";
   return isSettled && record.node !== targetNodeName && !hasBegun(migration, state) && isPossible(migration, objects);
 }
