@@ -317,6 +317,16 @@ describe("a Promotion", () => {
     assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2"]]);
   });
 
+  it("gives a guest back with the time of the copy that it took, not of a later snapshot", () => {
+    const later = { name: "n1", role: "Standby", epoch: 4, dataTime: "2026-01-01T12:00:11Z" };
+    const timeOf = (handover) => {
+      const one = copy({}, { role: "Standby", phase: "Released", epoch: 4, handover, dataTime: NOW, nodes: [later] });
+      const given = { wish: {}, leases: undefined, vmid: 101, load: new Map() };
+      return nextStatus(site({ guestMirrors: [one] }), one, given).dataTime;
+    };
+    assert.deepEqual([timeOf(undefined), timeOf("47be0d81")], [NOW, later.dataTime]);
+  });
+
   it("takes the newest of the other copies", () => {
     const others = [
       { name: "n2", dataTime: "2026-01-01T11:58:00Z" },

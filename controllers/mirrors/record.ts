@@ -242,18 +242,21 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
   };
 }
 
-function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, { phase }: Standing, given: Given) {
+function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: Standing, given: Given) {
+  const { phase, handover } = standing;
   const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
   const { wish, load } = given;
   const vmid = guest?.status?.vmid ?? had ?? given.vmid;
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
     const times = nodes.flatMap((node) => node.dataTime ?? []).sort();
+    // A guest that is given back has not run here. A later snapshot, as for a move, has no newer data for the peer to wait for.
+    const isGivenBack = phase === "Released" && handover === undefined;
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
       vmid,
       nodeNames: needed && holders(site, record, needed, wish.unplanned !== undefined, load),
-      dataTime: times.at(-1),
+      dataTime: (isGivenBack ? dataTime : undefined) ?? times.at(-1),
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }
