@@ -25,9 +25,10 @@ export async function say(
   const found = findings.map((finding) => conditionOf(finding, before, generation, rfc3339(clock.wallMs())));
   const conditions = [...new Map([...before, ...found].map((one) => [one.type, one])).values()];
   const status = { ...own, ...fields, observedGeneration: generation, conditions };
-  // A failover may have given the object to a node that lacks the snapshot.
-  const isReady = (of: readonly Finding[]) => of.some((each) => each.type === "Ready" && each.status === "True");
-  const resourceVersion = isReady(found) && !isReady(before) ? object.metadata.resourceVersion : undefined;
+  // A failover may have given the object to a node that lacks the snapshot. It also makes a restore here fail.
+  const isReady = found.some((each) => each.type === "Ready" && each.status === "True");
+  const mayBeStale = isReady || fields.restore?.state === "Failed";
+  const resourceVersion = mayBeStale ? object.metadata.resourceVersion : undefined;
   const current = { ...own, conditions: before };
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
 }
