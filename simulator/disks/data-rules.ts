@@ -107,7 +107,9 @@ export class DataRules implements DiskObserver {
     if (resource?.guest !== undefined || (!isAccepted && lostMs > limitMs(resource) + UNSEEN_MS))
       this.#violated("data.too-old", name, { ...shown, lostMs });
     const startedAt = this.#world.time.now;
-    this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, lostMs));
+    // A copy of a sibling branch also lacks records that are older than itself. The status shows the age of the copy.
+    const ageMs = Math.min(lostMs, (newest?.at ?? 0) - (content?.at ?? 0));
+    this.#world.time.after(SOON_MS, () => this.#requireShown(guest, node, startedAt, ageMs));
   }
 
   resumes({ name, volumes, newest }: Writer, node: string): void {

@@ -93,6 +93,8 @@ export class Results {
       if (guest.newest === record) continue;
       this.#promised.delete(guest);
       if (includes(guest.newest, record) || guest.restores.at(-1)?.record !== record) continue;
+      // The other site was promoted meanwhile, and runs the guest from its own copy.
+      if (this.#world.isAtPeer(guest.name)) continue;
       const { health } = this.#rules;
       if (health.serves(node, time.now - at) && health.isOnline(node, time.now - at))
         this.#violated("status.restore-undone", guest.name, { node, record: record.number });

@@ -143,8 +143,12 @@ export class Progress {
     if (!isArmed || !hasControllers(cluster) || others.length < 2 || !others.every(isReady)) return [];
     return api.all(HA_RESOURCES).flatMap(({ metadata: { name: guest }, spec }): Stall[] => {
       const { volumes = [] } = disks.writers.get(guest) ?? {};
-      const hasData =
-        spec.maxDataAgeSeconds === undefined && others.some((node) => disks.pool(node).startable(volumes));
+      const newestOn = (hosts: readonly string[]) =>
+        Math.max(
+          ...hosts.flatMap((node) => disks.pool(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
+        );
+      const [here, atPeer] = [newestOn(others), newestOn(this.#sites.peerOf(cluster).names)];
+      const hasData = spec.maxDataAgeSeconds === undefined && here >= Math.max(0, atPeer - BEHIND_PEER_MS);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
       const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
       return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown: { node: host.name } }] : [];
@@ -166,6 +170,9 @@ export class Progress {
     });
   }
 }
+
+/** A failover to a copy that is older than the peer's by more than this waits for consent. */
+const BEHIND_PEER_MS = 300_000;
 
 /** By the plural of a kind: why the restore of such an object failed. */
 const FAILURES: Readonly<Record<string, (object: never) => string | undefined>> = {
