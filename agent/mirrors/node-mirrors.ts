@@ -250,7 +250,10 @@ export class NodeMirrors {
     if (op !== "statements")
       throw new QuorateError("ProtocolError", `the peer does not know the question ${JSON.stringify(op)}`);
     if (this.#parts.isInTouch()) return this.#contactOf(peer).exchange.answer(body);
-    throw new QuorateError("OutOfTouch", `node "${this.#parts.node}" of the peer does not reach its API server`);
+    throw new QuorateError(
+      "OutOfTouch",
+      `node "${this.#parts.node}" of the peer does not reach its API server, or is not adopted`,
+    );
   }
 
   #target(mirror: GuestMirror): ReplicationTarget {

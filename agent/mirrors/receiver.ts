@@ -102,7 +102,11 @@ export class Receiver {
 
   #grant(sender: Sender): Grant {
     const { node, peer, mirrors, isInTouch, replication } = this.#parts;
-    if (!isInTouch()) throw new QuorateError("OutOfTouch", `node "${node}" of the peer does not reach its API server`);
+    if (!isInTouch())
+      throw new QuorateError(
+        "OutOfTouch",
+        `node "${node}" of the peer does not reach its API server, or is not adopted`,
+      );
     const grant = grantOf(sender, node, peer(sender.peer), mirrors());
     const guest = this.#parts.guestOf(grant.mirror);
     if (guest !== undefined && replication.mayRun(guest.metadata.name))
