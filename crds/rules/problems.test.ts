@@ -68,6 +68,17 @@ it("each alert of the chart has a problem that is at least as severe and as earl
   }
 });
 
+it("a hint hides no failure", () => {
+  assert.deepEqual(
+    having("BackupStore", "Ready", "GuestsCovered").map(({ severity }) => severity),
+    ["Critical", "Info"],
+  );
+  const failing = (kind, type) => object(kind, { conditions: [{ type, status: "False", reason: "Why" }] });
+  const isSymptom = (type) =>
+    findProblems([failing("Cluster", "Ready"), failing("ClusterNode", type)], NOW)[0].isSymptom;
+  assert.deepEqual([isSymptom("Accelerated"), isSymptom("AgentReady")], [false, true]);
+});
+
 it("a fence lasts until its host is back, and a later loss does not revive it", () => {
   assert.equal(fenced({ state: "Unknown", lastTransitionTime: TIME }, NOW + 1e9)[0].isOver, false);
   assert.equal(fenced({ state: "Online" })[0].isOver, true);

@@ -163,14 +163,14 @@ function typeOf(kind: string, { type, reason }: Finding): string {
   return `${kind} ${aspect}` in ADVICE || !(kind in ADVICE) ? `${kind} ${aspect}` : kind;
 }
 
-/** A summary `Ready` counts only where no other condition gives the cause. */
+/** A summary `Ready` counts only where no other condition gives the cause. A mere hint is no cause. */
 function badConditions(object: Subject, nowMs: number): Finding[] {
   const { kind, status } = object;
   const bad: Finding[] = (status?.conditions ?? []).filter((one) => isBad(one) && !isNormal(kind, one));
   // Ready of a GuestMirror has causes of its own, which matter more than the age of its copy.
   const summary = kind === "GuestMirror" ? "Fresh" : "Ready";
   const causes = bad.filter((one) => one.type !== summary || typeOf(kind, one) === "HAResource Recovery");
-  const shown = causes.length > 0 ? causes : bad;
+  const shown = causes.some((one) => ADVICE[typeOf(kind, one)]?.[0] !== "Info") ? causes : bad;
   const due = kind === "BackupStore" ? (object as BackupStore).status?.nextVerificationTime : undefined;
   if (!(nowMs - Date.parse(due ?? "") > DAY_MS)) return shown;
   return [
@@ -194,7 +194,7 @@ function symptomsAmong(all: readonly Problem[]): (problem: Problem) => boolean {
   const namesOf = (test: (problem: Problem) => boolean) => new Set(all.filter(test).map(({ name }) => name));
   const gone = namesOf(({ type }) => type === "ClusterNode Member");
   const unready = namesOf(({ kind }) => kind === "Guest");
-  const hasHostProblem = all.some(({ kind }) => kind === "ClusterNode");
+  const hasHostProblem = all.some(({ kind, severity }) => kind === "ClusterNode" && severity !== "Info");
   return ({ type, name, conditions }) => {
     if (type === "ClusterNode AgentReady" || type === "ClusterNode LinksHealthy") return gone.has(name);
     if (type === "Cluster Ready") return hasHostProblem;
