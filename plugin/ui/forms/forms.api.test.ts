@@ -339,7 +339,11 @@ describe("the forms of the page in Chromium", { skip }, () => {
     await form.review();
     await status("ClusterNode", "n2", { state: "Unknown" });
     await assert.rejects(form.apply(), /n2 is not online/);
-    await status("ClusterNode", "n2", { state: "Online" });
+    const lastTransitionTime = "2026-01-01T00:00:00Z";
+    const failed = { type: "StoragesAvailable", status: "False", reason: "Failed", message: "", lastTransitionTime };
+    await status("ClusterNode", "n2", { state: "Online", conditions: [failed] });
+    await assert.rejects(form.apply(), /n2 has a failed storage/);
+    await status("ClusterNode", "n2", { state: "Online", conditions: [] });
     await form.apply();
     assert.partialDeepStrictEqual(await specOf(HA_RESOURCES, "db1"), { state: "Started", groupName: "fast" });
     await edit("db1", "HA group");

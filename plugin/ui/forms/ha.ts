@@ -188,10 +188,11 @@ async function requireOnlineHost(context: Context): Promise<void> {
   const { client, namespace, subject } = context;
   const name = (await subjectOf(context, GUESTS)).status?.nodeName;
   if (name === undefined) return;
-  const state = (await client.get(CLUSTER_NODES, { namespace, name }))?.status?.state;
-  if (state !== "Online" && state !== "Maintenance")
+  const { state, conditions } = (await client.get(CLUSTER_NODES, { namespace, name }))?.status ?? {};
+  const isOnline = state === "Online" || state === "Maintenance";
+  if (!isOnline || conditions?.some(({ type, status }) => type === "StoragesAvailable" && status === "False"))
     throw usageError(
-      `host ${name} is not online, so HA could start ${subject} from an older copy; wait for the host, or create the HAResource with kubectl`,
+      `host ${name} ${isOnline ? "has a failed storage" : "is not online"}, so HA could start ${subject} from an older copy; wait for the host, or create the HAResource with kubectl`,
     );
 }
 

@@ -68,6 +68,11 @@ export const disks: GuestForm = {
         );
         if (moved !== undefined)
           throw usageError(`disk "${moved.name}" must keep its place; edit the Guest with kubectl to change that`);
+        const removed = guest.status?.volumes?.find(({ name }) =>
+          next.slice(volumes.length).some((added) => added.name === name),
+        );
+        if (removed !== undefined)
+          throw usageError(`the guest has or had a disk "${removed.name}", with its data; choose another name`);
         return planOf(guest, { volumes: orNone(next) });
       },
     };
