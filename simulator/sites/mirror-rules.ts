@@ -29,8 +29,7 @@ export class MirrorRules {
   /** After a restart of all its hosts, a primary starts nothing until the peer has answered. */
   awaitsPeer(cluster: World, guest: string): boolean {
     const sites = this.#sites;
-    const isWaiting = findCondition(sites.record(cluster, guest), "Ready")?.reason === "WaitsForPeer";
-    return isWaiting && sites.time.now - this.#disconnectedAt < CONNECTED_MS;
+    return waitsForPeer(sites.record(cluster, guest)) && sites.time.now - this.#disconnectedAt < CONNECTED_MS;
   }
 
   /** Call it after each operation, and every second. */
@@ -44,8 +43,11 @@ export class MirrorRules {
     for (const cluster of clusters.values()) {
       if (![...sites.peerOf(cluster).nodes.values()].some(({ power }) => power)) continue;
       for (const { spec } of openPromotions(cluster))
-        for (const guest of spec.type === "Unplanned" ? (spec.guestNames ?? []) : [])
-          if (sites.record(cluster, guest)?.status?.phase !== "Active") this.#falselyConfirmed.add(guest);
+        for (const guest of spec.type === "Unplanned" ? (spec.guestNames ?? []) : []) {
+          const record = sites.record(cluster, guest);
+          // The confirmation also releases a former primary that has restarted.
+          if (record?.status?.phase !== "Active" || waitsForPeer(record)) this.#falselyConfirmed.add(guest);
+        }
     }
   }
 
@@ -94,4 +96,8 @@ export class MirrorRules {
     const shown = { node: holder, has: numberOf(content), newest: numberOf(guest.newest) };
     cluster.invariants.violated("data.promotion-loses", name, shown);
   }
+}
+
+function waitsForPeer(record: GuestMirror | undefined): boolean {
+  return findCondition(record, "Ready")?.reason === "WaitsForPeer";
 }
