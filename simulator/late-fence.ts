@@ -110,8 +110,9 @@ export class LateFence {
     this.#noteRings();
     const untimed = this.#ringsSince === time.now ? 0 : UNTIMED_MS;
     const bySilence = timings?.recoveryBound?.milliseconds ?? 0;
+    // The age of corosync's answer counts at both ends of this proof.
     const byMembership =
-      (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + RESOLUTION;
+      (timings?.membershipChange?.milliseconds ?? 0) + (timings?.fenceDelay?.milliseconds ?? 0) + 2 * RESOLUTION;
     for (const host of nodes.values()) {
       const ground =
         majority === undefined || majority.members.has(host.name) ? undefined : this.#ground(host, majority);

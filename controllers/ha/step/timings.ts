@@ -89,6 +89,8 @@ const CONTACT_AGE = 3500;
 /** From the last ping that a host heard to the look that shows the first silence. */
 const SILENCE_DELAY = 600;
 const GUARD = 500;
+/** The keeper polls corosync, and the agent polls the keeper, twice a second each. So a reported membership can be this old. */
+const ANSWER_AGE = 1000;
 /** An agent writes a change of membership at once: until the CRM has seen it. */
 const REPORT_DELAY = 250;
 /** A proof ends with two more reports: two renewals, and their way to the CRM, which looks at each at once. */
@@ -199,15 +201,20 @@ export function deriveTimings(settings: TimingSettings): TimingsResult {
 
 /** The proof that is complete first, and what follows it. @param s the silence delay @param l the lease duration */
 function recoveryBound(t: number, m: number, s: number, l: number): Derived {
-  const known = t + REPORT_DELAY;
+  const known = t + ANSWER_AGE + REPORT_DELAY;
+  // The age of the last report does not count towards the proof.
+  const byMembership = known + m + ANSWER_AGE;
   const bySilence = Math.max(SILENCE_DELAY + s, known);
   const [proof, because] =
-    bySilence < known + m
+    bySilence < byMembership
       ? [
           bySilence,
           `${SILENCE_DELAY} ms until the others notice the silence, ${s} ms of it, but at least ${known} ms until they report a membership without the node`,
         ]
-      : [known + m, `${t} ms until the others know, ${REPORT_DELAY} ms to report it, ${m} ms of proof`];
+      : [
+          byMembership,
+          `${t} ms until the others know, ${ANSWER_AGE + REPORT_DELAY} ms to report it, ${m} ms of proof, ${ANSWER_AGE} ms for the age of its last report`,
+        ];
   const isLeaseLast = REPORT_DELAY + l > proof;
   return {
     milliseconds: Math.max(proof, REPORT_DELAY + l) + CLOSING_DELAY + ACT_DELAY,
