@@ -4913,7 +4913,7 @@ export interface Failover {
    */
   reason?: string;
   /**
-   * When the node was last seen as a member, or a failed storage ended the guest's work.
+   * Until when the guest may have written on the lost node.
    */
   cutTime?: string;
   /**

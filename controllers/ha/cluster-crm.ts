@@ -270,7 +270,7 @@ export class ClusterCrm {
       sights: observer.sights(this.#observed(objects, now.wallMs), now.elapsedMs),
       requests,
       // A leader that has not seen it as a member counts the age of data up to now.
-      memberUntil: (node) => wallAt(now, observer.lastMemberAt(node) ?? now.elapsedMs),
+      ranUntil: (node, guest) => wallAt(now, observer.runTimes.until(node, guest) ?? now.elapsedMs),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,
     });
@@ -303,7 +303,7 @@ export class ClusterCrm {
         failoverNotes(
           record,
           { elapsedMs: now, wallMs: clock.wallMs() },
-          (node) => observer.lastMemberAt(node),
+          (node) => observer.runTimes.until(node, guest),
           view.guests[guest]?.wroteUntil,
         ),
       sight: sightOf(objects, view, this.#isSettled(now)),

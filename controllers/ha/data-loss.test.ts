@@ -36,7 +36,7 @@ function web1({ limit, accepted, wallMs = at(55) }: { wallMs?: number; limit?: n
   const until = (node: string) => (node === "n1" ? at(55) : 0);
   return {
     resource,
-    data: dataOf(resource, guest, jobs, { cluster, inventories: [], nodes, memberUntil: until, wallMs }),
+    data: dataOf(resource, guest, jobs, { cluster, inventories: [], nodes, ranUntil: until, wallMs }),
   };
 }
 
@@ -70,7 +70,7 @@ describe("a guest on a failed storage", () => {
       status: { lastNodeName: "n1", startTime: time(10), conditions: [{ type: "Ready", ...ready }] },
     };
     const inventories = [{ metadata: { name: "n1" }, status: { storages } }];
-    const places = { cluster, inventories, nodes, memberUntil: () => at(55), wallMs: at(55) };
+    const places = { cluster, inventories, nodes, ranUntil: () => at(55), wallMs: at(55) };
     return dataOf(web1({ limit: 60 }).resource, guest, [], places).oldestData;
   };
   const downSince = (minute, reason = "NoSpace") => ({ status: "False", reason, lastTransitionTime: time(minute) });

@@ -26,8 +26,8 @@ type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil">;
 /** Where data may be. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
   readonly nodes: readonly string[];
-  /** When the node was last seen as a member, in milliseconds since the epoch. */
-  readonly memberUntil: (node: string) => number;
+  /** Until when the guest may have run on the node, in milliseconds since the epoch. */
+  readonly ranUntil: (node: string, guest: string) => number;
 }
 
 /**
@@ -39,7 +39,7 @@ export function dataOf(
   { metadata, spec, status }: HAResource,
   guest: Guest,
   jobs: readonly ReplicationJob[],
-  { nodes, memberUntil, ...sources }: DataPlaces,
+  { nodes, ranUntil, ...sources }: DataPlaces,
   mirror?: GuestMirror,
 ): Data {
   if ((guest.spec.volumes ?? []).length === 0) return {};
@@ -54,7 +54,8 @@ export function dataOf(
   if (accepted !== undefined && accepted === status?.command?.uid) return known;
   if (maxDataAgeSeconds === undefined) return { ...known, ...limitByPeer(mirror, guest, jobs) };
   const node = guest.status?.lastNodeName ?? status?.nodeName ?? guest.status?.nodeName ?? "";
-  return { ...known, oldestData: Math.min(memberUntil(node), wroteUntil ?? Infinity) - maxDataAgeSeconds * 1000 };
+  const end = Math.min(ranUntil(node, metadata.name), wroteUntil ?? Infinity);
+  return { ...known, oldestData: end - maxDataAgeSeconds * 1000 };
 }
 
 /** By this and two periods of its jobs, a copy may be older than that at the peer. */

@@ -6,19 +6,19 @@ import type { FailoverNotes } from "./records.ts";
 import type { GuestRecord, Milliseconds } from "./step/index.ts";
 
 /**
- * @param lastMemberAt when a node was last seen as a member, on the clock that never steps
+ * @param ranUntil until when the guest may have run on a node, on the clock that never steps
  * @param wroteUntil see `GuestView`
  */
 export function failoverNotes(
   { failover, command: { data } }: GuestRecord,
   now: Pick<Moment, "elapsedMs" | "wallMs">,
-  lastMemberAt: (node: string) => Milliseconds | undefined,
+  ranUntil: (node: string) => Milliseconds | undefined,
   wroteUntil = Infinity,
 ): FailoverNotes | undefined {
   if (failover === undefined) return undefined;
   const { from, fencedAt } = failover;
-  const lastMember = lastMemberAt(from);
-  const cut = lastMember === undefined ? undefined : Math.min(wallAt(now, lastMember), wroteUntil);
+  const end = ranUntil(from);
+  const cut = end === undefined ? undefined : Math.min(wallAt(now, end), wroteUntil);
   const { newest, dataTime } = data ?? {};
   const isKnown = cut !== undefined && dataTime !== undefined && !isInFuture(dataTime, now.wallMs);
   return {

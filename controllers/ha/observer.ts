@@ -21,6 +21,7 @@ import type { VotesInForce } from "../votes-in-force.ts";
 import { type ConfirmedOff, fencingInForce, isStillOff, maySwitchOff } from "./device-proof.ts";
 import { leaseOf } from "./objects.ts";
 import { onceForEach } from "./once-for-each.ts";
+import { RunTimes } from "./run-times.ts";
 import { guestsIn, vacatedIn } from "./running.ts";
 import {
   BY_HAND,
@@ -68,6 +69,7 @@ const ABANDONED_MS = 180_000;
  * all along. A replica counts only what it saw itself.
  */
 export class LeaseObserver {
+  readonly runTimes = new RunTimes();
   #parameters: GateParameters | undefined;
   #own: OwnTimings = new Map();
   #observations: FenceObservations = {};
@@ -112,7 +114,9 @@ export class LeaseObserver {
     const { nodes, samples } = samplesOf(input);
     this.#observations = observeLeases(this.#observations, samples, nodes, now, parameters);
     this.#gate = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
-    const { quorate, members, alive, spokeAt } = currentMembership(this.#observations, now, parameters);
+    const membership = currentMembership(this.#observations, now, parameters);
+    const { quorate, members, alive, spokeAt } = membership;
+    this.runTimes.record(membership, input.leases, now);
     for (const member of members) this.#lastMember.set(member, now);
     this.#lookForReturn(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));
@@ -186,12 +190,6 @@ export class LeaseObserver {
         return isClosing(now - since, fenceDelay) || isClosing(silentFor, silence?.delay);
       }),
     );
-  }
-
-  /** Forgets all observations. The caches were not fresh, so some changes may not have been seen. */
-  interrupt(): void {
-    this.#observations = {};
-    this.#gate = {};
   }
 
   /** When a quorum override was last seen to be active; undefined: never. */

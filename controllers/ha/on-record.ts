@@ -31,7 +31,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     sameRound: false,
     sights: new Map(objects.nodes.map((node) => [node.metadata.name, sightOf(node)])),
     requests: [],
-    memberUntil: (node) => lostAt(node, stored.guests) ?? wallMs,
+    ranUntil: (node) => lostAt(node, stored.guests) ?? wallMs,
     wallMs,
     withIncomplete: true,
   });

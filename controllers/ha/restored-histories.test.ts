@@ -126,7 +126,7 @@ class Restored {
       sameRound: false,
       sights: this.observer.sights(input, this.now),
       requests: [],
-      memberUntil: () => 0,
+      ranUntil: () => 0,
       wallMs: 0,
     });
     this.last = crmStep(this.state, view, this.now, DEFAULT_CRM_PARAMETERS);

@@ -31,7 +31,7 @@ function view(
     sameRound: false,
     sights: new Map(),
     requests: [],
-    memberUntil: () => 0,
+    ranUntil: () => 0,
     wallMs: 0,
   });
 }

@@ -67,7 +67,7 @@ export interface ViewInput {
   readonly sights: ReadonlyMap<string, NodeSight>;
   readonly requests: readonly GuestRequest[];
   /** See DataPlaces. */
-  readonly memberUntil: DataPlaces["memberUntil"];
+  readonly ranUntil: DataPlaces["ranUntil"];
   readonly wallMs: number;
   /** HAResource -> uid of a result that did not answer the current command when this CRM began. It never counts as an answer. */
   readonly spentResults?: ReadonlyMap<string, string>;
@@ -168,7 +168,7 @@ function watchdogProblem(node: ClusterNode | undefined): Pick<NodeView, "watchdo
  * not end the guard of its guests.
  */
 function guestViews(
-  { objects, spentResults, memberUntil, wallMs, withIncomplete }: ViewInput,
+  { objects, spentResults, ranUntil, wallMs, withIncomplete }: ViewInput,
   running: ReadonlyMap<string, readonly string[]>,
   moves: LiveMoves,
 ): Record<string, GuestView> {
@@ -176,7 +176,7 @@ function guestViews(
   const measured = measuredLoads(objects);
   const jobs = Map.groupBy(objects.jobs, ({ spec }) => spec.guestName);
   const nodes = objects.nodes.map(({ metadata }) => metadata.name);
-  const places = { cluster: objects.cluster, inventories: objects.inventories, nodes, memberUntil, wallMs };
+  const places = { cluster: objects.cluster, inventories: objects.inventories, nodes, ranUntil, wallMs };
   const incomplete = new Set(
     (withIncomplete ? [] : complaints(objects)).map((complaint) => complaint.resource.metadata.name),
   );

@@ -12,6 +12,7 @@ const want = (state) => ({ op: "service.want", service, state });
 const move = (target) => ({ op: "service.move", service, target, mode: "restart" });
 const run = (target) => ({ op: "job.run", service, target });
 const link = (node, how) => ({ op: "transfer.link", node, ...how });
+const ring = (node, up) => ({ op: "node.ring", node, up });
 const maintenance = (node, enable) => ({ op: "maintenance", node, enable });
 const daily = { schedule: "daily" };
 const both = { node2: daily, node3: daily };
@@ -66,12 +67,12 @@ const HISTORIES = {
   },
   "an isolated host sends its last difference past a run that hangs": {
     ...{ jobs: both, policy: { isolation: "GiveUp" } },
-    steps: { 40: link("node3", { seconds: 100 }), 45: run("node3"), 60: { op: "node.ring", node: "node1", up: false } },
+    steps: { 40: link("node3", { seconds: 100 }), 45: run("node3"), 60: ring("node1", false) },
     ...{ ends: "node2", lost: 0, settles: 85, long: true },
   },
   "the node that got the last difference goes before one whose job ran later": {
     jobs: both,
-    steps: { 30: run("node2"), 35: link("node2", { up: false }), 45: { op: "node.ring", node: "node1", up: false } },
+    steps: { 30: run("node2"), 35: link("node2", { up: false }), 45: ring("node1", false) },
     ...{ ends: "node3", lost: 0, defect: "last-difference-unknown" },
   },
   "after two failures in a row, the status names the true age": {
@@ -144,6 +145,34 @@ const HISTORIES = {
       steps: { 45: { op: "pool.lose", node: "node1" } },
     },
     ...{ ends: "node2", lost: 6, settles: 110 },
+  },
+  "the writes of a host that lives by its Lease count as lost": {
+    ...{ jobs: { node2: { interval: 5 } }, policy: { isolation: "RunOn" } },
+    steps: { 30: link("node2", { up: false }), 31: ring("node1", false), 90: power("node1", false) },
+    ...{ ends: "node2", lost: 66, settles: 50 },
+  },
+  "the writes of a host that lives by its Lease count towards maxDataAgeSeconds": {
+    long: true,
+    ...{ jobs: { node2: { interval: 5 } }, policy: { isolation: "RunOn" }, guest: { max_data_age: 30 } },
+    steps: {
+      30: link("node2", { up: false }),
+      31: ring("node1", false),
+      90: power("node1", false),
+      130: { op: "service.consent", service },
+    },
+    ...{ ends: "node2", lost: 66 },
+  },
+  "the writes while no agent reaches the API server count towards maxDataAgeSeconds": {
+    long: true,
+    ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 30 } },
+    steps: {
+      30: link("node2", { up: false }),
+      31: { op: "api.reach", up: false, controllers: false },
+      120: power("node1", false),
+      130: { op: "api.reach", up: true },
+      190: { op: "service.consent", service },
+    },
+    ...{ ends: "node2", lost: 96 },
   },
   "an interval of 5 s loses seconds": {
     long: true,

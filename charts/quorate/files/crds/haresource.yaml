@@ -441,7 +441,7 @@ spec:
                     cutTime:
                       type: string
                       format: date-time
-                      description: When the node was last seen as a member, or a failed storage ended the guest's work.
+                      description: Until when the guest may have written on the lost node.
                     fenceTime:
                       type: string
                       format: date-time
