@@ -152,7 +152,7 @@ describe("notifications", { skip: whyNoControlPlane() ?? false }, () => {
       "Storage has failed: n2",
     ];
     const expected = problems.flatMap((each) => [
-      `[${each.startsWith("Storage") ? "Critical" : "Warning"}] ${each}`,
+      `[${/^(Storage|Host)/.test(each) ? "Critical" : "Warning"}] ${each}`,
       `[Resolved] ${each}`,
     ]);
     assert.deepEqual(headlines(), expected.sort());

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { findIncidents, findProblems } from "../../crds/index.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, step } from "./step.ts";
+import { viewOf } from "./view.ts";
 
 const TIME = "2026-01-01T00:00:00Z";
 const failing = (name, message = "it is full", type = "StoragesAvailable") =>
@@ -89,9 +90,19 @@ it("reports once a fence that ended while nobody led", () => {
   const lab = world("Ntfy");
   const node = { metadata: { name: "n1" }, status: { state: "Online", fence: { lastFence: { fenceTime: TIME } } } };
   const over = findIncidents([node], [], Date.parse(TIME));
-  assert.deepEqual(headlines(lab.pass(60, over)), ["[Warning] Host was fenced: n1", "[Resolved] Host was fenced: n1"]);
+  assert.deepEqual(headlines(lab.pass(60, over)), ["[Critical] Host was fenced: n1", "[Resolved] Host was fenced: n1"]);
   lab.newLeader();
   assert.deepEqual(lab.pass(60, over), []);
+});
+
+it("tells a receiver of critical problems about a lost host, once", () => {
+  const lab = world("Ntfy");
+  lab.cluster.spec.notifications.receivers[0].minSeverity = "Critical";
+  const conditions = ["Member", "AgentReady"].map((type) => ({ type, status: "False", reason: "Lost" }));
+  const status = { state: "Unknown", conditions, fence: { lastFence: { fenceTime: TIME } } };
+  const nodes = [{ kind: "ClusterNode", metadata: { name: "n1" }, spec: {}, status }];
+  const { problems } = viewOf(lab.cluster, new Proxy({ nodes }, { get: (all, kind) => all[kind] ?? [] }), 0);
+  assert.deepEqual(headlines(lab.pass(600, problems)), ["[Critical] Host was fenced: n1"]);
 });
 
 it("bounds the record and each message", () => {

@@ -50,6 +50,14 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Check its power and its cluster network. Its guests under HA are recovered once it is fenced.",
     NODES,
   ],
+  // It is sent instead of Member, so it must be as severe.
+  "ClusterNode Fenced": [
+    "Critical",
+    0,
+    "Host was fenced",
+    "Find out why it was lost, then bring it back.",
+    "quorate timeline {}",
+  ],
   "ClusterNode AgentReady": [
     "Critical",
     120,
@@ -164,13 +172,6 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Verification is overdue",
     "Check the store and its node, then verify it.",
     "quorate backup verify {}",
-  ],
-  "ClusterNode Fenced": [
-    "Warning",
-    0,
-    "Host was fenced",
-    "Find out why it was lost, then bring it back.",
-    "quorate timeline {}",
   ],
   "ClusterNode Failover": [
     "Warning",
