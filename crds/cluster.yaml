@@ -1286,6 +1286,15 @@ spec:
                             type: string
                             format: date-time
                             description: When it was resolved.
+                          summarizes:
+                            type: array
+                            maxItems: 200
+                            x-kubernetes-list-type: atomic
+                            description: The problems that this entry stands for, when a type has too many. The newest first.
+                            items:
+                              type: string
+                              maxLength: 512
+                              description: The key of a problem.
                           announcedTo:
                             type: array
                             maxItems: 4

@@ -984,6 +984,10 @@ export interface NotifiedProblem {
    */
   endTime?: string;
   /**
+   * The problems that this entry stands for, when a type has too many. The newest first.
+   */
+  summarizes?: string[];
+  /**
    * Receivers that have its beginning, and not its resolution.
    */
   announcedTo?: string[];

@@ -1,5 +1,11 @@
 /** The record of problems, and of what each receiver has got. Pure. */
-import { type NotificationReceiver, type NotifiedProblem, type Problem, Severity } from "../../crds/index.ts";
+import {
+  type Cluster,
+  type NotificationReceiver,
+  type NotifiedProblem,
+  type Problem,
+  Severity,
+} from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import type { Moment } from "../runtime/index.ts";
 import type { View } from "./view.ts";
@@ -8,7 +14,7 @@ import type { View } from "./view.ts";
 const SETTLE_MS = 10_000;
 const MOST_OF_A_TYPE = 10;
 /** As in the schema. */
-const MOST_RECORDED = 100;
+const [MOST_RECORDED, MOST_SUMMARIZED] = [100, 200];
 const CAUSE_LENGTH = 400;
 
 export interface Tracked {
@@ -35,36 +41,43 @@ export function track(
     return now.elapsedMs - (since.get(key) ?? 0);
   };
   const record = new Map(before.problems.map((each) => [each.key, each]));
-  const isOpen = (key: string) => record.has(key) && record.get(key)?.endTime === undefined;
-  const isDue = (problem: Problem) =>
-    isOpen(problem.key) || (!problem.isSymptom && ageOf(problem.key) >= problem.delaySeconds * 1000);
+  const keysOf = ({ key, summarizes = [] }: NotifiedProblem) => [key, ...summarizes];
+  const recorded = new Set(before.problems.flatMap(keysOf));
+  const open = new Set(before.problems.filter(({ endTime }) => endTime === undefined).flatMap(keysOf));
+  const isDue = ({ key, isOver, isSymptom, delaySeconds }: Problem) =>
+    isOver ? !recorded.has(key) : open.has(key) || (!isSymptom && ageOf(key) >= delaySeconds * 1000);
   const wanted = problems.filter((problem) => receivers.some((each) => wants(each, problem)));
-  const due = summarized(
-    wanted.filter((each) => (each.isOver ? !record.has(each.key) : isDue(each))),
-    isOpen,
-  );
-  for (const { key, type, severity, name, title, cause, remedy, command } of due.filter(({ key }) => !isOpen(key))) {
-    record.set(key, {
-      key,
-      type,
-      severity,
-      name,
-      title,
-      cause: (cause.length > CAUSE_LENGTH ? `${cause.slice(0, CAUSE_LENGTH)}…` : cause).toWellFormed(),
-      remedy: `${remedy} See: kubectl ${command} -n ${cluster.metadata.namespace}`,
-      startTime: rfc3339(now.wallMs - ageOf(key)),
-      announcedTo: record.get(key)?.announcedTo ?? [],
-    });
-    since.delete(key);
-  }
+  const due = wanted.filter(isDue);
   const present = new Set(due.map(({ key }) => key));
   const recent = new Set(wanted.filter(({ isOver }) => isOver).map(({ key }) => key));
+  const remains = (key: string) => present.has(key) || recent.has(key) || (open.has(key) && ageOf(key) < SETTLE_MS);
+  const begin = (problem: Problem) => entryOf(problem, cluster, now.wallMs - ageOf(problem.key));
+  for (const [type, all] of Map.groupBy(due, ({ type }) => type)) {
+    const key = `${type}/*`;
+    const summary = record.get(key);
+    const kept = summary?.summarizes?.filter((each) => (open.has(key) || recent.has(each)) && remains(each)) ?? [];
+    const { single, rest } = split(all, kept, open);
+    for (const each of single.filter(({ key }) => !open.has(key)))
+      record.set(each.key, { ...begin(each), announcedTo: record.get(each.key)?.announcedTo ?? [] });
+    if (rest[0] === undefined) continue;
+    present.add(key);
+    const joined = rest.map(({ key }) => key).filter((each) => !kept.includes(each));
+    const summarizes = [...joined.slice(0, MOST_SUMMARIZED - kept.length), ...kept];
+    const cause = `${rest.length} more: ${rest.map(({ name }) => name).join(", ")}`;
+    const entry = begin({ ...rest[0], key, name: "(others)", cause, command: "quorate status" });
+    const previous = open.has(key) ? summary : undefined;
+    // A problem that joins makes it news to every receiver.
+    const isKnown = previous !== undefined && summarizes.length === kept.length;
+    record.set(key, { ...(isKnown ? previous : entry), startTime: (previous ?? entry).startTime, summarizes });
+  }
+  // From here on, the time of a recorded problem is that of its absence.
+  for (const key of [...record.values()].flatMap(keysOf)) if (present.has(key)) since.delete(key);
   const existing = (names: readonly string[] = []) =>
     names.filter((name) => receivers.some((each) => each.name === name));
   const next = [...record.values()].flatMap((problem): NotifiedProblem[] => {
     const [announcedTo, missedBy] = [existing(problem.announcedTo), existing(problem.missedBy)];
     if (problem.endTime !== undefined)
-      return announcedTo.length + missedBy.length > 0 || recent.has(problem.key)
+      return announcedTo.length + missedBy.length > 0 || keysOf(problem).some((key) => recent.has(key))
         ? [{ ...problem, announcedTo, missedBy }]
         : [];
     if (present.has(problem.key) || ageOf(problem.key) < SETTLE_MS) return [{ ...problem, announcedTo }];
@@ -104,15 +117,30 @@ function wants({ minSeverity }: NotificationReceiver, { severity }: { readonly s
   return Severity.indexOf(severity) >= Severity.indexOf(minSeverity);
 }
 
-/** Many problems of one type become a few and a summary, so that they do not push others out of the record. */
-function summarized(problems: readonly Problem[], isOpen: (key: string) => boolean): Problem[] {
-  return [...Map.groupBy(problems, ({ type }) => type)].flatMap(([type, all]) => {
-    const sorted = all.toSorted((a, b) => Number(isOpen(b.key)) - Number(isOpen(a.key)));
-    const [shown, rest] = [sorted.slice(0, MOST_OF_A_TYPE), sorted.slice(MOST_OF_A_TYPE)];
-    if (rest[0] === undefined) return shown;
-    const cause = `${rest.length} more: ${rest.map(({ name }) => name).join(", ")}`;
-    return [...shown, { ...rest[0], key: `${type}/*`, name: "(others)", cause, command: "quorate status" }];
-  });
+function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): NotifiedProblem {
+  const { key, type, severity, name, title, cause, remedy, command } = problem;
+  return {
+    key,
+    type,
+    severity,
+    name,
+    title,
+    cause: (cause.length > CAUSE_LENGTH ? `${cause.slice(0, CAUSE_LENGTH)}…` : cause).toWellFormed(),
+    remedy: `${remedy} See: kubectl ${command} -n ${metadata.namespace}`,
+    startTime: rfc3339(startMs),
+  };
+}
+
+/**
+ * Many problems of one type become a few and a summary of the rest, so that they do not push others out of the record.
+ * A problem stays in the summary, so that it is announced once. The newest come first there, as its cause is shortened.
+ */
+function split(all: readonly Problem[], summarized: readonly string[], open: ReadonlySet<string>) {
+  const others = all
+    .filter(({ key }) => !summarized.includes(key))
+    .sort((a, b) => Number(open.has(b.key)) - Number(open.has(a.key)));
+  const known = summarized.flatMap((key) => all.find((each) => each.key === key) ?? []);
+  return { single: others.slice(0, MOST_OF_A_TYPE), rest: [...others.slice(MOST_OF_A_TYPE), ...known] };
 }
 
 /** Open problems by severity, then resolved ones, the newest first. */

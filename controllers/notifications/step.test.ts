@@ -117,6 +117,38 @@ it("bounds the record and each message", () => {
   assert.equal(lab.cluster.status.notifications.problems.length, 100);
 });
 
+const hosts = (count, type?) => Array.from({ length: count }, (_, index) => failing(`n${index}`, "", type)).flat();
+
+it("announces the summary again when a problem joins it, and only then", () => {
+  const lab = world("Ntfy");
+  const [all, without] = [hosts(13), (name) => hosts(14).filter((each) => each.name !== name)];
+  lab.pass(30, hosts(12));
+  const joined = lab.pass(30, all);
+  assert.deepEqual(headlines(joined), ["[Critical] Storage has failed: (others)"]);
+  assert.match(joined[0].body, /3 more: n12, n10, n11\n/);
+  assert.deepEqual([...lab.pass(5, hosts(12)), ...lab.pass(30, all)], []);
+  lab.newLeader();
+  assert.match(lab.pass(30, without("n10"))[0].body, /3 more: n13, n12, n11\n/);
+  assert.match(lab.pass(30, hosts(14))[0].body, /4 more: n10, /);
+  assert.deepEqual(headlines(lab.pass(30, without("n0"))), ["[Resolved] Storage has failed: n0"]);
+  assert.deepEqual(headlines(lab.pass(30, hosts(10).slice(1))), ["[Resolved] Storage has failed: (others)"]);
+});
+
+it("keeps the summary open under a new leader, whose delays start again", () => {
+  const lab = world("Ntfy");
+  lab.pass(200, hosts(12, "AgentReady"));
+  lab.newLeader();
+  assert.deepEqual(lab.pass(200, hosts(12, "AgentReady")), []);
+});
+
+it("names each of many past fences once", () => {
+  const lab = world("Ntfy");
+  const status = { state: "Online", fence: { lastFence: { fenceTime: TIME } } };
+  const nodes = hosts(12).map(({ name }) => ({ metadata: { name }, status }));
+  const sent = lab.pass(120, findIncidents(nodes, [], Date.parse(TIME)));
+  assert.equal(headlines(sent).join("|").split("|").length, 22);
+});
+
 it("keeps users' text out of Slack's markup and ntfy's headers", () => {
   const problems = failing("n1", "<!channel> & *x*\r\nX-Click: y");
   const slack = JSON.parse(world("Slack").pass(9, problems)[0].body);
