@@ -11,15 +11,17 @@ import { viewOf } from "./view.ts";
 const CONDITION = "NotificationsDelivered";
 /** The caches are polled, so that a cluster without notifications costs nothing when its objects change. */
 const POLL_MS = 2_000;
+/** A new leader repeats a message that was not recorded, so results are collected soon. */
+const COLLECT_MS = 250;
 
 interface Facts {
-  /** The state after the deliveries that were due. */
+  /** The state after the requests that have ended, and with those that were due started. */
   readonly next: State | undefined;
 }
 
 type Api = Pick<KubeApi, "get">;
 
-/** A slow receiver holds up only the queue of this controller. @param parts.signal ends with the leadership */
+/** Requests run in the background, so that a slow receiver delays no other. @param parts.signal ends with the leadership */
 export function notificationsController(parts: {
   readonly client: Api;
   readonly signal: AbortSignal;
@@ -33,6 +35,8 @@ export function notificationsController(parts: {
       return `Secret "${secretName}" cannot be read (${classify(error).reason}); see the log of the controllers`;
     }
   };
+  /** Of each delivery that has ended, why it failed. */
+  const results = new WeakMap<Delivery, string | undefined>();
   return {
     name: "notifications",
     retryWithinMs: POLL_MS,
@@ -41,9 +45,12 @@ export function notificationsController(parts: {
       next: async (snapshot, now, _known, memory) => {
         const cluster = clusterOf(snapshot);
         if (cluster === undefined) return undefined;
-        const { state, deliveries } = step(memory, viewOf(cluster, snapshot, now.wallMs), now);
-        const errors = await Promise.all(deliveries.map((each) => deliver(snapshot.namespace, each)));
-        return afterDeliveries(state, cluster, deliveries, errors, now);
+        const ended = memory?.sending.filter((each) => results.has(each)) ?? [];
+        const errors = ended.map((each) => results.get(each));
+        const before = memory && afterDeliveries(memory, cluster, ended, errors, now);
+        const { state, deliveries } = step(before, viewOf(cluster, snapshot, now.wallMs), now);
+        for (const each of deliveries) void deliver(snapshot.namespace, each).then((error) => results.set(each, error));
+        return state;
       },
     },
     plan: (snapshot, _memory, now, { next }) => {
@@ -51,7 +58,8 @@ export function notificationsController(parts: {
       if (cluster === undefined) return { work: NOTHING };
       if (cluster.spec.notifications === undefined) return { work: statusWrite(cluster, undefined, now.wallMs) };
       if (next === undefined) return { needs: ["next"] };
-      return { work: statusWrite(cluster, next, now.wallMs), memory: next, lookAgainMs: POLL_MS };
+      const lookAgainMs = next.sending.length > 0 ? COLLECT_MS : POLL_MS;
+      return { work: statusWrite(cluster, next, now.wallMs), memory: next, lookAgainMs };
     },
   };
 }

@@ -106,8 +106,9 @@ export function delivered(
 ): NotifiedProblem[] {
   const others = (names: readonly string[] = []) => names.filter((name) => name !== receiver);
   return problems.map((problem) => {
-    const status = changes.find((change) => change.problem.key === problem.key)?.status;
-    if (status === undefined) return problem;
+    const { status, problem: sent } = changes.find((change) => change.problem.key === problem.key) ?? {};
+    // A summary can grow while its request runs. With another cause it is still news.
+    if (status === undefined || (status === "firing" && sent?.cause !== problem.cause)) return problem;
     const announcedTo = [...others(problem.announcedTo), ...(status === "firing" ? [receiver] : [])];
     return { ...problem, announcedTo, missedBy: others(problem.missedBy) };
   });

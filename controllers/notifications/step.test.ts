@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { findIncidents, findProblems } from "../../crds/index.ts";
+import { delivered, pendingFor } from "./record.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, step } from "./step.ts";
 import { viewOf } from "./view.ts";
@@ -132,6 +133,21 @@ it("announces the summary again when a problem joins it, and only then", () => {
   assert.match(lab.pass(30, hosts(14))[0].body, /4 more: n10, /);
   assert.deepEqual(headlines(lab.pass(30, without("n0"))), ["[Resolved] Storage has failed: n0"]);
   assert.deepEqual(headlines(lab.pass(30, hosts(10).slice(1))), ["[Resolved] Storage has failed: (others)"]);
+});
+
+it("does not count a summary as delivered that grew during the request", () => {
+  const lab = world("Ntfy");
+  const [receiver] = lab.cluster.spec.notifications.receivers;
+  const recordOf = (count) => {
+    lab.pass(1, hosts(count));
+    return lab.cluster.status.notifications.problems;
+  };
+  const sent = pendingFor(receiver, recordOf(11));
+  const pending = pendingFor(receiver, delivered(recordOf(12), "ops", sent));
+  assert.deepEqual(
+    pending.map(({ problem }) => problem.cause),
+    ["2 more: n11, n10"],
+  );
 });
 
 it("keeps the summary open under a new leader, whose delays start again", () => {

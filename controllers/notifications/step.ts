@@ -22,7 +22,12 @@ type Now = Pick<Moment, "elapsedMs" | "wallMs">;
 export interface State extends Tracked {
   readonly uid: string | undefined;
   readonly failures: readonly NotificationFailure[];
+  /** The last request for a test whose samples all have a result. */
   readonly lastTest: string;
+  /** The newest request for a test, and the receivers whose sample has no result yet. */
+  readonly test: { readonly request: string; readonly waiting: readonly string[] };
+  /** Started and not ended. At most one for each receiver, which keeps its messages in order. */
+  readonly sending: readonly Delivery[];
   /** By receiver: when its next request is due, and how many have failed in a row. */
   readonly timers: ReadonlyMap<string, { readonly dueMs: number; readonly failed: number }>;
 }
@@ -33,6 +38,8 @@ export interface Delivery {
   /** Absent for a heartbeat. */
   readonly payload?: Payload;
   readonly changes: readonly Change[];
+  /** The request for a test that it serves. */
+  readonly test: string | undefined;
 }
 
 /** @param memory without it, a new leader resumes from the Cluster's status */
@@ -41,9 +48,10 @@ export function step(memory: State | undefined, view: View, now: Now): { state: 
   const before = memory !== undefined && memory.uid === cluster.metadata.uid ? memory : stateOf(cluster);
   const { receivers = [], heartbeat } = cluster.spec.notifications ?? {};
   const { problems, since } = track(before, view, now);
-  const lastTest = (cluster.metadata.annotations?.[NOTIFICATION_TEST_ANNOTATION] ?? "").slice(0, 200);
-  const isTested = (name: string) =>
-    lastTest !== "" && lastTest !== before.lastTest && (lastTest.split("/")[1] ?? name) === name;
+  const names = [...receivers.map(({ name }) => name), ...(heartbeat ? [HEARTBEAT] : [])];
+  const test = testOf(before, cluster, names);
+  const testFor = (name: string) => (test.waiting.includes(name) ? test.request : undefined);
+  const isBusy = (name: string) => before.sending.some((each) => each.name === name);
   const timers = new Map<string, { dueMs: number; failed: number }>();
   const isDue = (name: string, waitMs: number) => {
     const timer = before.timers.get(name) ?? { dueMs: now.elapsedMs + waitMs, failed: 0 };
@@ -54,21 +62,31 @@ export function step(memory: State | undefined, view: View, now: Now): { state: 
     const { name, secretName } = receiver;
     const pending = pendingFor(receiver, problems);
     const changes = pending.length > 0 && isDue(name, GROUP_MS) ? fitting(pending) : [];
-    const shown = isTested(name) ? [sample(cluster, now)] : changes;
-    if (shown.length === 0) return [];
+    const shown = testFor(name) ? [sample(cluster, now)] : changes;
+    if (shown.length === 0 || isBusy(name)) return [];
     const open = problems.filter(
       (each) => each.announcedTo?.includes(name) && !shown.some(({ problem }) => problem === each),
     );
-    return [{ name, secretName, payload: payloadOf(cluster, receiver, shown, open), changes: shown }];
+    return [
+      { name, secretName, payload: payloadOf(cluster, receiver, shown, open), changes: shown, test: testFor(name) },
+    ];
   });
   if (heartbeat !== undefined) {
     const beats = isDue(HEARTBEAT, 0) && cluster.status?.quorum?.quorate === true;
-    if (beats || isTested(HEARTBEAT))
-      deliveries.push({ name: HEARTBEAT, secretName: heartbeat.secretName, changes: [] });
+    if ((beats || testFor(HEARTBEAT)) && !isBusy(HEARTBEAT))
+      deliveries.push({ name: HEARTBEAT, secretName: heartbeat.secretName, changes: [], test: testFor(HEARTBEAT) });
   }
-  const names = [...receivers.map(({ name }) => name), heartbeat && HEARTBEAT];
   const failures = before.failures.filter(({ name }) => names.includes(name));
-  return { state: { uid: before.uid, problems, since, failures, lastTest, timers }, deliveries };
+  const lastTest = test.waiting.length === 0 ? test.request : before.lastTest;
+  const sending = [...before.sending, ...deliveries];
+  return { state: { uid: before.uid, problems, since, failures, lastTest, test, sending, timers }, deliveries };
+}
+
+function testOf({ test }: State, { metadata }: Cluster, names: readonly string[]): State["test"] {
+  const request = (metadata.annotations?.[NOTIFICATION_TEST_ANNOTATION] ?? "").slice(0, 200);
+  const isWaiting = (name: string) =>
+    request === test.request ? test.waiting.includes(name) : request !== "" && (request.split("/")[1] ?? name) === name;
+  return { request, waiting: names.filter(isWaiting) };
 }
 
 /** @param errors of each delivery, why it failed */
@@ -97,12 +115,22 @@ export function afterDeliveries(
       timers.set(name, { dueMs: now.elapsedMs + waitMs, failed });
     }
   }
-  return { ...state, problems, timers, failures: [...failures].map(([name, message]) => ({ name, message })) };
+  const { request, waiting } = state.test;
+  const isServed = (name: string) => deliveries.some((each) => each.name === name && each.test === request);
+  return {
+    ...state,
+    problems,
+    timers,
+    failures: [...failures].map(([name, message]) => ({ name, message })),
+    test: { request, waiting: waiting.filter((name) => !isServed(name)) },
+    sending: state.sending.filter((each) => !deliveries.includes(each)),
+  };
 }
 
 function stateOf({ metadata, status }: Cluster): State {
   const { problems = [], failures = [], lastTest = "" } = status?.notifications ?? {};
-  return { uid: metadata.uid, problems, failures, lastTest, since: new Map(), timers: new Map() };
+  const test = { request: lastTest, waiting: [] };
+  return { uid: metadata.uid, problems, failures, lastTest, test, sending: [], since: new Map(), timers: new Map() };
 }
 
 function sample({ metadata }: Cluster, { wallMs }: Now): Change {

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { it } from "node:test";
+import { NOTIFICATION_TEST_ANNOTATION } from "../../crds/index.ts";
+import { until } from "../../kube/testing/until.ts";
+import { notificationsController } from "./controller.ts";
+
+it("a receiver that hangs delays no other, and a test waits for its answer", async () => {
+  const seen = [];
+  await using server = createServer((request, response) => {
+    seen.push(request.url);
+    response.end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const hang = Promise.withResolvers();
+  const reads = [];
+  const get = async (_type, { name }) => {
+    reads.push(name);
+    if (name === "slow") await hang.promise;
+    return { data: { url: btoa(`http://127.0.0.1:${server.address().port}/${name}`) } };
+  };
+  const controller = notificationsController({ client: { get }, signal: new AbortController().signal });
+  const receivers = ["slow", "fast"].map((name) => ({ name, secretName: name, format: "Ntfy", minSeverity: "Info" }));
+  const metadata = { name: "lab", namespace: "lab", uid: "1", annotations: {} };
+  const clusters = [{ kind: "Cluster", metadata, spec: { notifications: { receivers } } }];
+  const nodes = [];
+  const snapshot = new Proxy({ namespace: "lab", clusters, nodes }, { get: (all, kind) => all[kind] ?? [] });
+  let [state, elapsedMs] = [undefined, 0];
+  const reconcileUntil = (what, holds) =>
+    until(what, async () => {
+      elapsedMs += 5_000;
+      const now = { elapsedMs, wallMs: elapsedMs, changes: 0 };
+      state = await controller.gather.next(snapshot, now, {}, state);
+      return holds();
+    });
+
+  for (const name of ["n1", "n2"]) {
+    const conditions = [{ type: "StoragesAvailable", status: "False", reason: "StorageFull" }];
+    nodes.push({ kind: "ClusterNode", metadata: { name }, spec: {}, status: { conditions } });
+    await reconcileUntil(name, () => state.problems.every(({ announcedTo }) => announcedTo.includes("fast")));
+  }
+  metadata.annotations[NOTIFICATION_TEST_ANNOTATION] = "request";
+  await reconcileUntil("the sample", () => seen.length === 3);
+  assert.deepEqual([reads, state.lastTest], [["slow", "fast", "fast", "fast"], ""]);
+
+  hang.resolve();
+  await reconcileUntil("the test", () => state.lastTest === "request");
+  assert.equal(seen.filter((url) => url === "/slow").length, 2);
+  await reconcileUntil("the rest", () => state.problems.every(({ announcedTo }) => announcedTo.length === 2));
+});
