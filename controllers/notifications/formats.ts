@@ -15,7 +15,9 @@ const NTFY_PRIORITY = { Info: 2, Warning: 3, Critical: 5 };
 
 /** The first changes that fit into one message. */
 export function fitting(changes: readonly Change[]): readonly Change[] {
-  const tooMany = changes.findIndex((_, index) => Buffer.byteLength(textOf(changes.slice(0, index + 1))) > TEXT_BYTES);
+  const tooMany = changes.findIndex(
+    (_, index) => Buffer.byteLength(escaped(textOf(changes.slice(0, index + 1)))) > TEXT_BYTES,
+  );
   return tooMany < 0 ? changes : changes.slice(0, Math.max(1, tooMany));
 }
 
@@ -33,11 +35,11 @@ export function payloadOf(
   const title = `Quorate ${namespace}/${cluster}: ${counts.flatMap(([what, count]) => (count > 0 ? `${count} ${what}` : [])).join(", ")}`;
   switch (receiver.format) {
     case "Slack": {
-      const text = `${title}\n\n${textOf(changes)}`
-        .replaceAll("&", "&amp;")
-        .replaceAll("<", "&lt;")
-        .replaceAll(">", "&gt;");
-      return { headers: JSON_TYPE, body: JSON.stringify({ text, mrkdwn: false, unfurl_links: false }) };
+      const text = escaped(`${title}\n\n${textOf(changes)}`);
+      return {
+        headers: JSON_TYPE,
+        body: JSON.stringify({ text, mrkdwn: false, unfurl_links: false, unfurl_media: false }),
+      };
     }
     case "Ntfy": {
       const priority = Math.max(2, ...firing.map(({ problem }) => NTFY_PRIORITY[problem.severity]));
@@ -89,6 +91,11 @@ function common(maps: readonly Readonly<Record<string, string>>[]): Record<strin
   return Object.fromEntries(
     Object.entries(maps[0] ?? {}).filter(([key, value]) => maps.every((each) => each[key] === value)),
   );
+}
+
+/** For Slack. It is the longest form of a text. */
+function escaped(text: string): string {
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
 function textOf(changes: readonly Change[]): string {

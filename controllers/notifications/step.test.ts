@@ -174,6 +174,15 @@ it("keeps users' text out of Slack's markup and ntfy's headers", () => {
   assert.deepEqual([headers["x-title"], headers["x-priority"]], ["Quorate lab/lab: 1 new", "5"]);
 });
 
+it("keeps Slack's text within its limit after escaping, and asks for no previews", () => {
+  const problems = ["n1", "n2", "n3"].flatMap((name) => failing(name, "&".repeat(400)));
+  const sent = world("Slack")
+    .pass(60, problems)
+    .map(({ body }) => JSON.parse(body));
+  assert.equal(sent.length, 3);
+  assert.ok(sent.every(({ text, unfurl_media }) => text.length <= 4000 && unfurl_media === false));
+});
+
 it("keeps Alertmanager's group firing until its last alert is resolved", () => {
   const lab = world("Alertmanager");
   const sent = [
