@@ -1,6 +1,7 @@
 /** How far a new machine is, from its objects. Pure. */
 import { findCondition, type Guest, type GuestImage, type HAResource, type ReplicationJob } from "../../crds/index.ts";
 import { progressText } from "../shared/age.ts";
+import { obstacleOf } from "../shared/obstacle.ts";
 import type { Request } from "./objects.ts";
 
 export interface Seen {
@@ -36,10 +37,7 @@ export function stepsOf(request: Pick<Request, "copies" | "bridge" | "address" |
 function node({ guest }: Seen): Step {
   const text = guest.status?.nodeName;
   if (text !== undefined) return { name: "node", state: "Done", text };
-  const ready = findCondition(guest, "Ready");
-  // Asking the hosts about a new guest is a part of the choice.
-  const obstacle = ready?.reason === "HostsAsked" ? undefined : ready?.message;
-  return { name: "node", state: "Waiting", text: obstacle ?? "being chosen" };
+  return { name: "node", state: "Waiting", text: obstacleOf(guest) ?? "being chosen" };
 }
 
 function image({ metadata, status }: GuestImage, guest: Guest): Step {
@@ -69,10 +67,9 @@ function start(seen: Seen): Step {
 function trouble({ guest, resource }: Seen): Step | undefined {
   const { state, message, result } = resource?.status ?? {};
   if (state === "Error") return { name: "start", state: "Failed", text: message ?? result?.message ?? state };
-  const ready = findCondition(guest, "Ready");
-  // A reason that only repeats the state names no cause, and the image has a step of its own.
-  if (ready === undefined || [guest.status?.state, "ImageNotReady"].includes(ready.reason)) return undefined;
-  return { name: "start", state: "Waiting", text: ready.message };
+  // The image has a step of its own.
+  const text = findCondition(guest, "Ready")?.reason === "ImageNotReady" ? undefined : obstacleOf(guest);
+  return text === undefined ? undefined : { name: "start", state: "Waiting", text };
 }
 
 function copies({ jobs }: Seen, wanted: number): Step {

@@ -42,6 +42,26 @@ test("a failed start of a guest that runs on demand ends the wait with its cause
   await assert.rejects(waited({ state: "Started" }, failed), /web1: Failed on n1: no br0/);
 });
 
+test("the progress names an obstacle to a guest's placement, but not the query of the hosts", async () => {
+  const unplaced = (reason, message) =>
+    guest(
+      undefined,
+      { nodeName: undefined, conditions: [{ type: "Ready", status: "False", reason, message }] },
+      { "quorate.dev/request": "Start/x" },
+    );
+  const guests = [unplaced("HostsAsked", "n3 has not reported"), unplaced("NoNodeFits", "no node has 4Gi")];
+  let last;
+  const queued = { spec: { state: "Started" }, status: { state: "Queued", message: "no node: n3 has not reported" } };
+  const get = async ({ kind }) => {
+    if (kind !== "Guest") return last.status.nodeName === undefined ? queued : undefined;
+    last = guests.shift() ?? guest("Running", record("Started", "1", "1"));
+    return last;
+  };
+  const { lines, waiter } = collected(60_000);
+  await waitForGuest({ client: { get }, namespace: "lab" }, { name: "web1", state: "Started" }, waiter);
+  assert.deepEqual(lines, ["web1: Pending", "web1: Pending: no node has 4Gi", "web1 is running on n1"]);
+});
+
 test("the last report of a lost node does not count", async () => {
   const stale = guest("Running", record("Started", "1", "1"));
   await assert.rejects(waited({ state: "Started", awayFrom: "n1" }, stale), { reason: "NotInTime" });

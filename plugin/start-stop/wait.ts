@@ -1,15 +1,8 @@
-import {
-  findCondition,
-  GUESTS,
-  type Guest,
-  HA_RESOURCES,
-  type HAResource,
-  implicitResource,
-  parseRequest,
-} from "../../crds/index.ts";
+import { GUESTS, type Guest, HA_RESOURCES, type HAResource, implicitResource, parseRequest } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { notFound } from "../shared/failures.ts";
+import { obstacleOf } from "../shared/obstacle.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";
 
 interface Goal {
@@ -34,10 +27,8 @@ export async function waitForGuest(
     if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
     const resource = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);
     const { nodeName, state: present = "Pending" } = guest.status ?? {};
-    const ready = findCondition(guest, "Ready");
-    const cause =
-      guest.status?.message ?? (ready?.status === "True" || ready?.reason === present ? undefined : ready?.message);
-    const detail = resource.status?.message ?? cause;
+    // Until the guest has a node, its HAResource only repeats the Guest's condition, routine steps included.
+    const detail = (nodeName && resource.status?.message) ?? guest.status?.message ?? obstacleOf(guest);
     const text = `${name}: ${present}${nodeName === undefined ? "" : ` on ${nodeName}`}${detail === undefined ? "" : `: ${detail}`}`;
     if (state === "Stopped" && nodeName === undefined) return `${name} is stopped`;
     if (resource.status?.state === "Error") throw new QuorateError("GuestInError", `${text}; ${see}`);
