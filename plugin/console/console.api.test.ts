@@ -259,7 +259,7 @@ describe("consoles through the API server", { skip }, () => {
 
   it("says why a machine has no screen", async () => {
     const opening = openGuest(await placeOf("carla"), { name: "web1", type: "VNC" });
-    await assert.rejects(opening, /has no screen, because an older release/);
+    await assert.rejects(opening, { reason: "NotStarted", message: /has no screen yet; if an older release/ });
     await noSessions();
   });
 

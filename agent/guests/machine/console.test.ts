@@ -16,6 +16,14 @@ test("a guest that never ran here has no console and an empty log", async () => 
   assert.equal((await machineConsole(host).log(guest)).length, 0);
 });
 
+test("a machine that has opened its serial console but not yet its screen counts as not started", async () => {
+  using host = new FakeHost();
+  const folder = host.path(runtimeFolder(guest));
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(`${folder}/console.sock`, "");
+  await assert.rejects(machineConsole(host).connect(guest, "VNC"), { reason: "NotStarted", message: /no screen yet/ });
+});
+
 test("links and pipes in the guest's folder are not used, and a huge log is not read whole", async () => {
   using host = new FakeHost();
   const folder = host.path(runtimeFolder(guest));

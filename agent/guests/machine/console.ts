@@ -14,10 +14,11 @@ export function machineConsole(host: Host): ConsoleAccess {
       const socket = await connectNoFollow(folder, kind === "VNC" ? "vnc.sock" : "console.sock");
       if (socket !== undefined) return socket;
       const names = await host.folders.list(runtimeFolder(guest));
+      // QEMU opens the screen after the serial console, so the caller may retry.
       if (kind === "VNC" && names.includes("console.sock") && !names.includes("vnc.sock"))
         throw new QuorateError(
-          "NotSupported",
-          `guest "${guest.name}" has no screen, because an older release of Quorate started it; stop and start it, or use its serial console`,
+          "NotStarted",
+          `guest "${guest.name}" has no screen yet; if an older release of Quorate started it, stop and start it, or use its serial console`,
         );
       throw new QuorateError("NotStarted", `guest "${guest.name}" does not run; start it first`);
     },

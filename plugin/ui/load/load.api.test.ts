@@ -228,12 +228,12 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
     await shows("booted login: root ── n2 ── resumed");
   });
 
-  it("reconnects the screen after a move, also if it is not there at once, and gives it the keyboard back", async () => {
+  it("waits for a screen that is not there at once, reconnects it after a move, and gives it the keyboard back", async () => {
     const hasKeyboard = () =>
       until("the focus", () => page.evaluate("document.activeElement.tagName === 'CANVAS'"), 120);
-    const source = startScreen("n2");
-    await until("the screen", () => existsSync(`${folderOn("n2")}/vnc.sock`), 120);
     await open("guests/web1/screen");
+    await sees(/Waiting: .*has no screen/, ".console");
+    const source = startScreen("n2");
     await sees("Connected on n2", ".console");
     await hasKeyboard();
     source.kill();
