@@ -1,8 +1,8 @@
 /** A form is data: its fields, and a function from their values to objects. `socket.ts` does the rest for all forms. */
-import { GUESTS, type Guest } from "../../../crds/index.ts";
+import { GUEST_MIRRORS, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
 import type { KubeObject, ResourceType } from "../../../kube/index.ts";
 import type { Place } from "../../console/index.ts";
-import { notFound } from "../../shared/failures.ts";
+import { notFound, usageError } from "../../shared/failures.ts";
 import type { Printer } from "../../shared/printer.ts";
 import type { Scene } from "../views/scene.ts";
 import type { Change } from "./changes.ts";
@@ -86,4 +86,13 @@ export async function subjectOf<T extends KubeObject>(context: Context, type: Re
   return found;
 }
 
-export const guestOf = (context: Context): Promise<Guest> => subjectOf(context, GUESTS);
+/** @throws QuorateError GuestNotFound; Usage at a standby site, where a promotion would overwrite an edit */
+export async function guestOf(context: Context): Promise<Guest> {
+  const guest = await subjectOf(context, GUESTS);
+  const mirror = await context.client.get(GUEST_MIRRORS, guest.metadata);
+  if (isStandby(mirror, guest))
+    throw usageError(
+      `this site is the standby of ${context.subject}, so its mirror would overwrite a change; edit it at "${mirror?.spec.peerName}"`,
+    );
+  return guest;
+}

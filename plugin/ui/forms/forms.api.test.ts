@@ -310,6 +310,30 @@ describe("the forms of the page in Chromium", { skip }, () => {
     assert.deepEqual(machine.cdDrives, [{ name: "cd0", image: "installer" }]);
   });
 
+  it("refuses a new disk with the name of a removed one, whose data it would get", async () => {
+    await status("Guest", "web1", { volumes: [{ name: "disk2", storageName: "tank" }] });
+    await edit("web1", "Disks");
+    await form.press("Add a disk");
+    await assert.rejects(form.review(), /has or had a disk "disk2", with its data/);
+    await form.fill({ Name: "logs" }, "disk2");
+    assert.match(await form.review(), /volumes\[logs\]\.size: \(none\) → 10Gi/);
+  });
+
+  it("edits no guest at its standby site, also if the site became that after the review", async () => {
+    const { uid: id } = (await get(GUESTS, "ct1")).metadata;
+    await put("GuestMirror", "ct1", { peerName: "west", id }, { role: "Primary", phase: "Active" });
+    await edit("ct1", "CPU and memory");
+    await form.review({ CPUs: "3" });
+    await status("GuestMirror", "ct1", { role: "Standby", phase: "Following" });
+    await assert.rejects(form.apply(), /standby of ct1.*edit it at "west"/);
+    await sees("You cannot change this guest here");
+    for (const name of ["resources", "disks", "cdDrives", "cards", "ha", "replication", "backups", "snapshots"]) {
+      const { socket, first } = await socketOf(`${name}/ct1`);
+      socket.close();
+      assert.match(first.text, /standby of ct1/, name);
+    }
+  });
+
   it("does not overwrite a change that somebody made meanwhile, but ignores a new status", async () => {
     await edit("web1", "CPU and memory");
     await form.review({ CPUs: "4" });
@@ -397,6 +421,14 @@ describe("the forms of the page in Chromium", { skip }, () => {
     const { retention, suspend } = await specOf(SNAPSHOT_POLICIES, "web1");
     assert.deepEqual([retention, suspend], [{ hourly: 48, daily: 7 }, true]);
     await sees(/2 copies.*sat 03:00 \(Europe\/Berlin\) to vault; keeps all.*48 hourly.*suspended/s, ".settings");
+  });
+
+  it("refuses a schedule or a time zone with which the same retention keeps less", async () => {
+    await patch(BACKUP_POLICIES, "web1", { spec: { schedule: "02:00", retention: { last: 30, yearly: 2 } } });
+    await edit("web1", "Backup schedule");
+    await assert.rejects(form.review({ Schedule: "hourly" }), /"Latest" covers a shorter time, which deletes older/);
+    await assert.rejects(form.review({ Daily: "30", "Time zone": "UTC" }), /Another time zone can delete backups/);
+    assert.match(await form.review({ "Time zone": "Europe/Berlin" }), /schedule: 02:00 → hourly/);
   });
 
   it("does nothing for a message that the page does not send", async () => {

@@ -1,7 +1,8 @@
 /** All forms, and which of them a view offers. */
-import { awaitsTemplate, DRILL_LABEL, GUEST_TEMPLATES, GUESTS, type Guest } from "../../../crds/index.ts";
+import { awaitsTemplate, DRILL_LABEL, GUEST_TEMPLATES, GUESTS, type Guest, isStandby } from "../../../crds/index.ts";
+import { named } from "../../../lib/named.ts";
 import { all, type Scene } from "../views/scene.ts";
-import type { Form, GuestForm } from "./form.ts";
+import { type Context, type Form, type GuestForm, guestOf, type OpenForm } from "./form.ts";
 import { group, ha } from "./ha.ts";
 import { cards, cdDrives, disks, resources } from "./hardware.ts";
 import { download, upload } from "./images.ts";
@@ -15,15 +16,20 @@ const SETTINGS = { resources, disks, cdDrives, cards, ha, replication, backups, 
   GuestForm
 >;
 
-export const FORMS = { machine, container, fromTemplate, download, upload, group, ...SETTINGS } satisfies Record<
-  string,
-  Form
->;
+const OTHERS = { machine, container, fromTemplate, download, upload, group } satisfies Record<string, Form>;
+
+/** Undefined: there is no such form. @throws QuorateError if it cannot be used */
+export async function openForm(name: string, context: Context): Promise<OpenForm | undefined> {
+  const setting = await named(SETTINGS, name)?.open(context);
+  if (setting === undefined) return named(OTHERS, name)?.open(context);
+  // The site can become the guest's standby while the form is open.
+  return { ...setting, plan: (input) => guestOf(context).then(() => setting.plan(input)) };
+}
 
 /** Those of the forms for which the user has the rights. */
-export async function formLinks(scene: Scene, ...names: (keyof typeof FORMS)[]): Promise<FormLink[]> {
-  const allowed = await Promise.all(names.map((name) => mayUse(scene, FORMS[name].needs)));
-  return names.filter((_, index) => allowed[index]).map((path) => ({ path, label: FORMS[path].label }));
+export async function formLinks(scene: Scene, ...names: (keyof typeof OTHERS)[]): Promise<FormLink[]> {
+  const allowed = await Promise.all(names.map((name) => mayUse(scene, OTHERS[name].needs)));
+  return names.filter((_, index) => allowed[index]).map((path) => ({ path, label: OTHERS[path].label }));
 }
 
 export async function newGuestLinks(scene: Scene): Promise<FormLink[]> {
@@ -34,6 +40,8 @@ export async function newGuestLinks(scene: Scene): Promise<FormLink[]> {
 
 export async function settingsOf(scene: Scene, guest: Guest | undefined): Promise<Setting[]> {
   if (guest === undefined || awaitsTemplate(guest) || guest.metadata.labels?.[DRILL_LABEL] !== undefined) return [];
+  const mirrors = scene.safeguards.filter((each) => each.kind === "GuestMirror");
+  if (mirrors.some((mirror) => isStandby(mirror, guest))) return [];
   // An operator may update Guests too, but only to start and stop them.
   if (!(await mayUse(scene, [GUESTS]))) return [];
   const { name } = guest.metadata;

@@ -1,4 +1,4 @@
-/** A guest's own BackupPolicy and SnapshotPolicy. A shorter retention would delete data, so it only grows. */
+/** A guest's own BackupPolicy and SnapshotPolicy. A shorter history would delete data, so it only grows. */
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
@@ -16,10 +16,11 @@ import type { ResourceType } from "../../../kube/index.ts";
 import { usageError } from "../../shared/failures.ts";
 import { joined } from "../views/scene.ts";
 import { type Context, choice, field, type GuestForm, guestOf, heading, list, namesOf } from "./form.ts";
+import { type Keeping, shortenedRule } from "./history.ts";
 import type { Input } from "./input.ts";
 import type { Field } from "./model.ts";
 import { ownChanges, ownPolicy } from "./own-policy.ts";
-import { nextRuns, POLICY_SCHEDULES, scheduleField, timeZoneField } from "./timing.ts";
+import { nextRuns, nowSeconds, POLICY_SCHEDULES, scheduleField, timeZoneField } from "./timing.ts";
 
 type Scheduled = BackupPolicy | SnapshotPolicy;
 
@@ -30,8 +31,8 @@ interface Kind {
   readonly schedule: string;
   readonly retention: KeepRules;
   readonly rules: readonly (keyof KeepRules)[];
-  /** Whether an earlier policy of the guest's name has left some, which a new one would take over. */
-  readonly hasLeftovers: (context: Context) => Promise<boolean>;
+  /** Whether a policy of the guest's name has made some. A new policy takes over those of a deleted one. */
+  readonly hasMadeSome: (context: Context) => Promise<boolean>;
   readonly ownFields?: (context: Context, policy: Scheduled | undefined) => Promise<Field[]>;
 }
 
@@ -51,7 +52,7 @@ export const backups: GuestForm = formOf({
   schedule: "02:00",
   retention: { daily: 7, weekly: 4, monthly: 6 },
   rules: ["last", "daily", "weekly", "monthly", "yearly"],
-  hasLeftovers: async (context) =>
+  hasMadeSome: async (context) =>
     (await list(context, BACKUPS)).some(({ spec }) => spec.policyName === context.subject),
   async ownFields(context, policy) {
     const stores =
@@ -68,7 +69,7 @@ export const snapshots: GuestForm = formOf({
   schedule: "hourly",
   retention: { hourly: 24, daily: 7 },
   rules: ["last", "hourly", "daily", "weekly", "monthly", "yearly"],
-  hasLeftovers: async (context) =>
+  hasMadeSome: async (context) =>
     (await list(context, GUEST_SNAPSHOTS)).some(({ metadata }) => metadata.labels?.[POLICY_LABEL] === context.subject),
 });
 
@@ -96,10 +97,12 @@ function formOf(kind: Kind): GuestForm {
           const [schedule, timeZone] = [input.given("schedule"), input.given("timeZone")];
           const next = nextRuns(schedule, timeZone);
           const retention = retentionOf(input, kind, policy);
-          if (policy === undefined && retention !== undefined && (await kind.hasLeftovers(context)))
+          if (policy === undefined && retention !== undefined && (await kind.hasMadeSome(context)))
             throw usageError(
               `an earlier ${type.kind} "${context.subject}" has left ${noun.toLowerCase()}s, which this retention could delete; create the policy with kubectl`,
             );
+          if (policy !== undefined && retention !== undefined)
+            await requireSameHistory(context, kind, policy, { schedule, timeZone, retention });
           const suspend = policy && input.isOn("suspend");
           const spec = { storeName: input.text("storeName"), schedule, timeZone, retention, suspend };
           return { changes: await ownChanges(context, guest, type, policy, spec), notes: suspend ? [] : [next] };
@@ -150,8 +153,30 @@ function retentionOf(input: Input, { noun, rules }: Kind, policy: Scheduled | un
   const before: KeepRules | undefined = policy?.spec.retention;
   const isShorter = before === undefined || rules.some((rule) => (input.count(rule) ?? 0) < (before[rule] ?? 0));
   if (policy !== undefined && isShorter)
-    throw usageError(
-      `a shorter retention deletes ${noun.toLowerCase()}s; to do that: kubectl edit ${policy.kind.toLowerCase()} ${policy.metadata.name} -n ${policy.metadata.namespace}`,
-    );
+    throw usageError(`a shorter retention deletes ${noun.toLowerCase()}s; to do that: ${editCommand(policy)}`);
   return Object.fromEntries(given.map((rule) => [rule, input.count(rule)]));
+}
+
+/** @throws QuorateError Usage if the schedule or the time zone would expire what the policy keeps today */
+async function requireSameHistory(
+  context: Context,
+  { noun, hasMadeSome }: Kind,
+  policy: Scheduled,
+  next: Keeping & { readonly timeZone: string },
+): Promise<void> {
+  const { schedule, timeZone, retention = {} } = policy.spec;
+  const things = `${noun.toLowerCase()}s`;
+  const rule = shortenedRule({ schedule, retention }, next, nowSeconds());
+  if (rule !== undefined)
+    throw usageError(
+      `with this schedule, "${RULES[rule]}" covers a shorter time, which deletes older ${things}; raise the numbers to cover the same time, or use: ${editCommand(policy)}`,
+    );
+  // Two that were kept for different days or years can fall into the same one.
+  const usesCalendar = Object.entries(retention).some(([name, count]) => name !== "last" && count > 0);
+  if (next.timeZone !== timeZone && usesCalendar && (await hasMadeSome(context)))
+    throw usageError(`another time zone can delete ${things} that are kept now; to do that: ${editCommand(policy)}`);
+}
+
+function editCommand({ kind, metadata }: Scheduled): string {
+  return `kubectl edit ${kind.toLowerCase()} ${metadata.name} -n ${metadata.namespace}`;
 }

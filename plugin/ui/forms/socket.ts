@@ -1,6 +1,5 @@
 /** One open form. The page sends values, never objects, and only the values that were last reviewed can be applied. */
 import type { WebSocket } from "ws";
-import { named } from "../../../lib/named.ts";
 import { clock } from "../../shared/command-line.ts";
 import type { Connection } from "../../shared/connection.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -11,7 +10,7 @@ import type { Context, OpenForm } from "./form.ts";
 import { gitOpsWarning } from "./gitops.ts";
 import { Input } from "./input.ts";
 import type { FromForm, ToForm } from "./model.ts";
-import { FORMS } from "./registry.ts";
+import { openForm } from "./registry.ts";
 
 /** Closing the socket ends an upload. Never throws. */
 export function serveForm(page: WebSocket, connection: Connection, name: string, subject: string): void {
@@ -57,7 +56,7 @@ class Dialog {
   }
 
   async open(name: string): Promise<ToForm> {
-    this.#form = await named(FORMS, name)?.open(this.#context);
+    this.#form = await openForm(name, this.#context);
     const { title, intro, fields } = this.#opened();
     return { type: "sheet", sheet: { title, intro, fields } };
   }
@@ -94,7 +93,7 @@ class Dialog {
     const labelOf = (flag: string) => this.#form?.fields.find((field) => field.flag === flag)?.label;
     return message
       .replace(
-        /^(an?|the|no|nothing|disk|host|namespace|schedule|snapshots|storage) /,
+        /^(an?|the|no|nothing|disk|host|namespace|schedule|snapshots|storage|this|with|another) /,
         (word) => word.charAt(0).toUpperCase() + word.slice(1),
       )
       .replace(/^(?:create|replace) \w+ \S+: (\w+)\S* (".*?" is invalid): /, "$1 $2: ")

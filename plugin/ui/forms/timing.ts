@@ -19,7 +19,7 @@ export const POLICY_SCHEDULES: Examples = [
   ["hourly", "every hour"],
 ];
 
-const nowSeconds = (): number => Math.floor(clock.wallMs() / 1000);
+export const nowSeconds = (): number => Math.floor(clock.wallMs() / 1000);
 
 export function scheduleField(
   name: string,

@@ -1,0 +1,47 @@
+/** How far back a policy's backups or snapshots reach. A retention counts runs, so that depends on the schedule too. Pure. */
+import type { KeepRules } from "../../../crds/index.ts";
+import { nextRun, parseSchedule, type Schedule } from "../../../lib/schedule/index.ts";
+
+type Rule = keyof KeepRules;
+
+export interface Keeping {
+  readonly schedule: string;
+  readonly retention: KeepRules;
+}
+
+const DAY = 86_400;
+/** The least time between two runs that a rule keeps. */
+const PERIODS: Readonly<Record<Rule, number>> = {
+  last: 1,
+  hourly: 3600,
+  daily: DAY,
+  weekly: 7 * DAY,
+  monthly: 28 * DAY,
+  yearly: 365 * DAY,
+};
+/** Months and years differ in length, so their spans are estimates. */
+const SLACK: Partial<Record<Rule, number>> = { monthly: 31 / 28, yearly: 372 / 365 };
+
+/** A rule of `before` whose history no rule of `after` keeps as long and as dense. @throws QuorateError InvalidSchedule */
+export function shortenedRule(before: Keeping, after: Keeping, nowSeconds: number): Rule | undefined {
+  // From a fixed moment, so that the answer does not depend on the time of day.
+  const from = Date.UTC(new Date(nowSeconds * 1000).getUTCFullYear(), 0) / 1000;
+  const spansOf = ({ schedule, retention }: Keeping) =>
+    (Object.keys(PERIODS) as Rule[]).flatMap((rule) => {
+      const count = retention[rule];
+      return count ? [{ rule, count, span: spanOf(parseSchedule(schedule), PERIODS[rule], count, from) }] : [];
+    });
+  const kept = spansOf(after);
+  return spansOf(before).find(
+    (old) =>
+      !kept.some(({ rule, span }) => PERIODS[rule] <= old.span / old.count && span * (SLACK[rule] ?? 1) >= old.span),
+  )?.rule;
+}
+
+/** Seconds until `count` later runs have replaced one. */
+function spanOf(schedule: Schedule, period: number, count: number, from: number): number {
+  const first = nextRun(schedule, from, "UTC");
+  let time = first;
+  for (let runs = 0; runs < count && time !== undefined; runs++) time = nextRun(schedule, time + period - 1, "UTC");
+  return time === undefined || first === undefined ? Number.POSITIVE_INFINITY : time - first;
+}
