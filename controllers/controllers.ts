@@ -142,7 +142,7 @@ export class Controllers {
         : []),
       ...(only.includes("notifications")
         ? [
-            runController(notificationsController({ client, signal }), parts),
+            runController(notificationsController({ ...parts, signal }), parts),
             runController(notificationAccessController(parts), parts),
           ]
         : []),

@@ -214,7 +214,16 @@ export {
   silencesIn,
   VACATED_ANNOTATION,
 } from "./rules/node-lease.ts";
-export { findIncidents, findProblems, isBad, type Problem, rankOfProblem, type Subject } from "./rules/problems.ts";
+export {
+  findIncidents,
+  findProblems,
+  findStalls,
+  isBad,
+  type Problem,
+  type ProcessAges,
+  rankOfProblem,
+  type Subject,
+} from "./rules/problems.ts";
 export { bytesOf, volumeBytes } from "./rules/quantity.ts";
 export {
   guestsOfRule,

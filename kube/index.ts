@@ -57,7 +57,7 @@ export {
   serveHealth,
 } from "./metrics.ts";
 export { microTime, rfc3339 } from "./micro-time.ts";
-export { WorkQueue, type WorkQueueOptions } from "./queue.ts";
+export { reconcileAges, WorkQueue, type WorkQueueOptions } from "./queue.ts";
 export {
   type Applied,
   formatKey,
@@ -71,7 +71,7 @@ export {
 } from "./resource.ts";
 export { isEarlierVersion } from "./resource-version.ts";
 export { TaskRunner } from "./task-runner.ts";
-export { WatchCache, type WatchCacheOptions } from "./watch-cache.ts";
+export { cacheAges, WatchCache, type WatchCacheOptions } from "./watch-cache.ts";
 export type { WatchEvent } from "./watch-stream.ts";
 export {
   apply,

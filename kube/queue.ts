@@ -51,8 +51,13 @@ gauge("quorate_queue_depth", "Keys that wait for their turn.", ["queue"], (g) =>
 });
 gauge("quorate_queue_longest_running_seconds", "Age of the oldest reconcile that runs now.", ["queue"], (g) => {
   g.reset();
-  for (const queue of queues) if (!queue.transfersData) g.set({ queue: queue.name }, queue.longestRunningMs() / 1000);
+  for (const [queue, ageMs] of reconcileAges()) g.set({ queue }, ageMs / 1000);
 });
+
+/** By queue of this process: the age in milliseconds of its oldest running reconcile. */
+export function reconcileAges(): Map<string, number> {
+  return new Map([...queues].filter((each) => !each.transfersData).map((each) => [each.name, each.longestRunningMs()]));
+}
 
 /**
  * A queue of keys, never of objects or events. A key that is added ten times while it waits is worked on once. If it is added while it is worked

@@ -46,7 +46,7 @@ const received = counter("quorate_watch_events_total", "Watch events received.",
 const running = new Map<string, Set<WatchCache<never>>>();
 gauge("quorate_watch_last_seen_seconds", "Age of the last sign of life of the oldest stream.", ["cache"], (g) => {
   g.reset();
-  for (const [cache, all] of running) g.set({ cache }, Math.max(...[...all].map((one) => one.lastSeenAgeMs())) / 1000);
+  for (const [cache, ageMs] of cacheAges()) g.set({ cache }, ageMs / 1000);
 });
 gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
   g.reset();
@@ -56,6 +56,11 @@ gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
       [...all].reduce((sum, one) => sum + one.size, 0),
     );
 });
+
+/** By cache of this process: the age in milliseconds of the last sign of life of its oldest stream. */
+export function cacheAges(): Map<string, number> {
+  return new Map([...running].map(([cache, all]) => [cache, Math.max(...[...all].map((one) => one.lastSeenAgeMs()))]));
+}
 
 const RECONNECT = { baseMs: 100, maxMs: 5_000 };
 const WORKED_MS = 1_000;

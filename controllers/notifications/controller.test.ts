@@ -3,8 +3,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { NOTIFICATION_TEST_ANNOTATION } from "../../crds/index.ts";
+import { WorkQueue } from "../../kube/index.ts";
 import { until } from "../../kube/testing/until.ts";
 import { notificationsController } from "./controller.ts";
+
+const { signal } = new AbortController();
 
 it("a receiver that hangs delays no other, and a test waits for its answer", async () => {
   const seen = [];
@@ -20,7 +23,7 @@ it("a receiver that hangs delays no other, and a test waits for its answer", asy
     if (name === "slow") await hang.promise;
     return { data: { url: btoa(`http://127.0.0.1:${server.address().port}/${name}`) } };
   };
-  const controller = notificationsController({ client: { get }, signal: new AbortController().signal });
+  const controller = notificationsController({ client: { get, list: async () => ({ items: [] }) }, signal });
   const receivers = ["slow", "fast"].map((name) => ({ name, secretName: name, format: "Ntfy", minSeverity: "Info" }));
   const metadata = { name: "lab", namespace: "lab", uid: "1", annotations: {} };
   const clusters = [{ kind: "Cluster", metadata, spec: { notifications: { receivers } } }];
@@ -48,4 +51,30 @@ it("a receiver that hangs delays no other, and a test waits for its answer", asy
   await reconcileUntil("the test", () => state.lastTest === "request");
   assert.equal(seen.filter((url) => url === "/slow").length, 2);
   await reconcileUntil("the rest", () => state.problems.every(({ announcedTo }) => announcedTo.length === 2));
+});
+
+it("reports a hanging reconcile and an expiring recovery point, also while the points cannot be listed", async (t) => {
+  const queue = new WorkQueue({ name: "stuck", reconcile: async () => {} });
+  t.after(() => queue.stop());
+  t.mock.method(queue, "longestRunningMs", () => 600_001);
+  const conditions = [{ type: "Expiring", status: "True", reason: "TooOld" }];
+  let items = [{ kind: "RecoveryPoint", metadata: { name: "p1" }, status: { conditions } }];
+  const client = { get: async () => undefined, list: async () => ({ items: items ?? assert.fail("no answer") }) };
+  const controller = notificationsController({ client, log: { warn() {} }, signal });
+  const receivers = [{ name: "ops", secretName: "ops", format: "Ntfy", minSeverity: "Info" }];
+  const clusters = [{ kind: "Cluster", metadata: { name: "lab", uid: "1" }, spec: { notifications: { receivers } } }];
+  const snapshot = new Proxy({ namespace: "lab", clusters }, { get: (all, kind) => all[kind] ?? [] });
+  let [state, elapsedMs] = [undefined, 0];
+  const openAfter = async (minutes) => {
+    for (const end = elapsedMs + minutes * 60_000; elapsedMs <= end; elapsedMs += 30_000)
+      state = await controller.gather.next(snapshot, { elapsedMs, wallMs: elapsedMs }, {}, state);
+    return state.problems.filter(({ endTime }) => endTime === undefined).map(({ key }) => key);
+  };
+
+  assert.deepEqual(await openAfter(1), ["RecoveryPoint/p1"]);
+  items = undefined;
+  assert.deepEqual(await openAfter(5), ["Cluster ReconcileHangs/lab", "RecoveryPoint/p1"]);
+  items = [];
+  queue.longestRunningMs.mock.restore();
+  assert.deepEqual(await openAfter(2), []);
 });

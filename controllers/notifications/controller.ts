@@ -1,6 +1,16 @@
-import { CLUSTER_UID, CLUSTERS, type Cluster, type Finding, MANAGERS, theCluster } from "../../crds/index.ts";
-import { applyStatus, identityOf, type KubeApi, rfc3339, SECRETS } from "../../kube/index.ts";
+import {
+  CLUSTER_UID,
+  CLUSTERS,
+  type Cluster,
+  type Finding,
+  MANAGERS,
+  RECOVERY_POINTS,
+  type RecoveryPoint,
+  theCluster,
+} from "../../crds/index.ts";
+import { applyStatus, cacheAges, identityOf, type KubeApi, reconcileAges, rfc3339, SECRETS } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
+import type { Logger } from "../../lib/log.ts";
 import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
 import { type AccessController, accessController } from "../read-access.ts";
 import { type Controller, NOTHING, type Snapshot, type Work } from "../runtime/index.ts";
@@ -13,19 +23,24 @@ const CONDITION = "NotificationsDelivered";
 const POLL_MS = 2_000;
 /** A new leader repeats a message that was not recorded, so results are collected soon. */
 const COLLECT_MS = 250;
+const LIST_POINTS_MS = 60_000;
+/** After a failure. A new leader resolves a problem that it has not seen for 10 s. */
+const RELIST_POINTS_MS = 5_000;
 
 interface Facts {
   /** The state after the requests that have ended, and with those that were due started. */
   readonly next: State | undefined;
 }
 
-type Api = Pick<KubeApi, "get">;
-
-/** Requests run in the background, so that a slow receiver delays no other. @param parts.signal ends with the leadership */
-export function notificationsController(parts: {
-  readonly client: Api;
+interface Parts {
+  readonly client: Pick<KubeApi, "get" | "list">;
+  readonly log: Logger;
+  /** Ends with the leadership. */
   readonly signal: AbortSignal;
-}): Controller<State, Facts> {
+}
+
+/** Requests run in the background, so that a slow receiver delays no other. */
+export function notificationsController(parts: Parts): Controller<State, Facts> {
   const deliver = async (namespace: string, { secretName, payload }: Delivery) => {
     try {
       const secret = await parts.client.get(SECRETS, { namespace, name: secretName });
@@ -37,6 +52,7 @@ export function notificationsController(parts: {
   };
   /** Of each delivery that has ended, why it failed. */
   const results = new WeakMap<Delivery, string | undefined>();
+  const pointsOf = pointReader(parts);
   return {
     name: "notifications",
     retryWithinMs: POLL_MS,
@@ -45,10 +61,12 @@ export function notificationsController(parts: {
       next: async (snapshot, now, _known, memory) => {
         const cluster = clusterOf(snapshot);
         if (cluster === undefined) return undefined;
+        const points = await pointsOf(snapshot.namespace, now.elapsedMs);
+        const ages = { caches: cacheAges(), queues: reconcileAges() };
         const ended = memory?.sending.filter((each) => results.has(each)) ?? [];
         const errors = ended.map((each) => results.get(each));
         const before = memory && afterDeliveries(memory, cluster, ended, errors, now);
-        const { state, deliveries } = step(before, viewOf(cluster, snapshot, now.wallMs), now);
+        const { state, deliveries } = step(before, viewOf(cluster, snapshot, { points, ages }, now.wallMs), now);
         for (const each of deliveries) void deliver(snapshot.namespace, each).then((error) => results.set(each, error));
         return state;
       },
@@ -64,9 +82,24 @@ export function notificationsController(parts: {
   };
 }
 
+/** RecoveryPoints are listed, not cached: a new leader waits for every cache before it recovers guests. After a failure, the last list holds. */
+function pointReader({ client, log, signal }: Parts) {
+  const known = new Map<string, { dueMs: number; points: readonly RecoveryPoint[] }>();
+  return async (namespace: string, elapsedMs: number): Promise<readonly RecoveryPoint[]> => {
+    const last = known.get(namespace) ?? { dueMs: elapsedMs, points: [] };
+    if (last.dueMs > elapsedMs) return last.points;
+    const list = await client.list(RECOVERY_POINTS, { namespace, signal }).catch((error: unknown) => {
+      log.warn({ namespace, err: classify(error) }, "cannot list the RecoveryPoints");
+    });
+    const points = list?.items ?? last.points;
+    known.set(namespace, { dueMs: elapsedMs + (list ? LIST_POINTS_MS : RELIST_POINTS_MS), points });
+    return points;
+  };
+}
+
 /** Lets the controllers read the Secrets that the Cluster names for notifications, and no others. */
 export function notificationAccessController(parts: {
-  readonly client: Api;
+  readonly client: Pick<KubeApi, "get">;
   readonly releaseNamespace: string;
 }): AccessController {
   return accessController(parts.client, {

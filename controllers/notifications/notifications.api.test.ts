@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import { execa } from "execa";
 import { controllersClient, RELEASE_NAMESPACE, startApiWithAccess } from "../../charts/quorate/testing.ts";
-import { BACKUPS, CLUSTER_NODES, CLUSTERS, findCondition, GUESTS } from "../../crds/index.ts";
+import { BACKUPS, CLUSTER_NODES, CLUSTERS, findCondition, GUESTS, RECOVERY_POINTS } from "../../crds/index.ts";
 import { KubeClient, SECRETS } from "../../kube/index.ts";
 import { whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { until } from "../../kube/testing/until.ts";
@@ -39,12 +39,12 @@ describe("notifications", { skip: whyNoControlPlane() ?? false }, () => {
   const condition = (type, status, reason) => ({
     conditions: [{ type, status, reason, message: reason, lastTransitionTime: "2026-01-01T00:00:00Z" }],
   });
-  const backup = async (name, phase, creation) => {
+  const backup = async (name, phase, creation, origin = { policyName: "yearly" }) => {
     await world.apply([
       {
         kind: "Backup",
         metadata: { name },
-        spec: { guestName: "db1", storeName: "vault", policyName: "yearly", id: creation.repeat(64) },
+        spec: { guestName: "db1", storeName: "vault", ...origin, id: creation.repeat(64) },
       },
     ]);
     const time = new Date().toISOString();
@@ -132,12 +132,13 @@ describe("notifications", { skip: whyNoControlPlane() ?? false }, () => {
       },
     ]);
     await backup("first", "Failed", "a");
+    await backup("manual", "Failed", "c", {});
     await world.pass(4);
     world.membership(["n2", "n3"]);
     await world.until("the failover", async () => (await world.get(GUESTS, "web1")).status.nodeName === "n2");
     await patch(CLUSTER_NODES, "n2", { status: condition("StoragesAvailable", "False", "StorageFull") });
     await changeLeader();
-    await recorded((problems) => problems.filter(({ announcedTo }) => announcedTo.length > 0).length === 4);
+    await recorded((problems) => problems.filter(({ announcedTo }) => announcedTo.length > 0).length === 5);
     await changeLeader();
     await backup("second", "Completed", "b");
     await patch(CLUSTER_NODES, "n2", { status: condition("StoragesAvailable", "True", "Available") });
@@ -148,6 +149,7 @@ describe("notifications", { skip: whyNoControlPlane() ?? false }, () => {
     const problems = [
       "Guests fail over: n1",
       "Host was fenced: n1",
+      "Manual backup has failed: manual",
       "Scheduled backup fails: yearly",
       "Storage has failed: n2",
     ];
@@ -188,6 +190,10 @@ describe("notifications", { skip: whyNoControlPlane() ?? false }, () => {
     await assert.rejects(client.get(SECRETS, { namespace, name: "other" }), { reason: "Forbidden" });
     const rules = [{ apiGroups: [""], resources: ["secrets"], resourceNames: ["other"], verbs: ["get"] }];
     await assert.rejects(patch(ROLES, "quorate-notifications", { rules }, client), /grants only "get" of the Secrets/);
+  });
+
+  it("the controllers may list the recovery points", async () => {
+    assert.deepEqual((await client.list(RECOVERY_POINTS, { namespace })).items, []);
   });
 
   it("removing the settings removes the record, the condition and the Role", async () => {

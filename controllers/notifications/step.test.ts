@@ -102,7 +102,8 @@ it("tells a receiver of critical problems about a lost host, once", () => {
   const conditions = ["Member", "AgentReady"].map((type) => ({ type, status: "False", reason: "Lost" }));
   const status = { state: "Unknown", conditions, fence: { lastFence: { fenceTime: TIME } } };
   const nodes = [{ kind: "ClusterNode", metadata: { name: "n1" }, spec: {}, status }];
-  const { problems } = viewOf(lab.cluster, new Proxy({ nodes }, { get: (all, kind) => all[kind] ?? [] }), 0);
+  const extras = { points: [], ages: { caches: new Map(), queues: new Map() } };
+  const { problems } = viewOf(lab.cluster, new Proxy({ nodes }, { get: (all, kind) => all[kind] ?? [] }), extras, 0);
   assert.deepEqual(headlines(lab.pass(600, problems)), ["[Critical] Host was fenced: n1"]);
 });
 

@@ -3,7 +3,10 @@ import {
   type Cluster,
   findIncidents,
   findProblems,
+  findStalls,
   type Problem,
+  type ProcessAges,
+  type RecoveryPoint,
   type Subject,
   wantsMaintenance,
 } from "../../crds/index.ts";
@@ -12,6 +15,12 @@ import type { Snapshot } from "../runtime/index.ts";
 export interface View {
   readonly cluster: Cluster;
   readonly problems: readonly Problem[];
+}
+
+/** What the snapshot lacks. */
+interface Extras {
+  readonly points: readonly RecoveryPoint[];
+  readonly ages: ProcessAges;
 }
 
 const KINDS = [
@@ -24,6 +33,7 @@ const KINDS = [
   "replicationPolicies",
   "backupStores",
   "backupPolicies",
+  "backups",
   "snapshotPolicies",
   "failoverTests",
   "peers",
@@ -31,15 +41,16 @@ const KINDS = [
   "guestMirrors",
 ] as const;
 
-export function viewOf(cluster: Cluster, snapshot: Snapshot, wallMs: number): View {
+export function viewOf(cluster: Cluster, snapshot: Snapshot, { points, ages }: Extras, wallMs: number): View {
   const incidents = findIncidents(snapshot.nodes, snapshot.resources, wallMs);
   // The absence of these hosts is reported already, or planned.
   const absent = new Set([
     ...incidents.filter(({ type, isOver }) => type === "ClusterNode Fenced" && !isOver).map(({ name }) => name),
     ...snapshot.nodes.filter(wantsMaintenance).map(({ metadata }) => metadata.name),
   ]);
-  const problems = findProblems([cluster, ...KINDS.flatMap<Subject>((kind) => snapshot[kind])], wallMs).map((each) =>
+  const objects = [cluster, ...KINDS.flatMap<Subject>((kind) => snapshot[kind]), ...points];
+  const problems = findProblems(objects, wallMs).map((each) =>
     each.type === "ClusterNode Member" && absent.has(each.name) ? { ...each, isSymptom: true } : each,
   );
-  return { cluster, problems: [...incidents, ...problems] };
+  return { cluster, problems: [...incidents, ...problems, ...findStalls(cluster.metadata.name, ages)] };
 }

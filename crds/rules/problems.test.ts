@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { load } from "js-yaml";
-import { findIncidents, findProblems } from "./problems.ts";
+import { findIncidents, findProblems, findStalls } from "./problems.ts";
 
 const TIME = "2026-01-01T00:00:00Z";
 const NOW = Date.parse(TIME);
@@ -20,14 +20,16 @@ const having = (kind, ...conditions) =>
   );
 const fenced = (status, nowMs = NOW) =>
   findIncidents([object("ClusterNode", { fence: { lastFence: { fenceTime: TIME } }, ...status })], [], nowMs);
+const stalls = (cacheMs, queueMs) =>
+  findStalls("lab", { caches: new Map([["guests", cacheMs]]), queues: new Map([["ha", queueMs]]) });
 
 /** For each alert, the problems of an object that makes it fire, or why there are none. */
 const ALERTS = {
   NoLeader: "the heartbeat stops",
   ControllersDown: "the heartbeat stops",
-  ViewStale: "only the process's metrics show it",
-  ReconcileHangs: "only the process's metrics show it",
-  RecoveryPointExpires: "the controllers do not read RecoveryPoints",
+  ViewStale: stalls(900_001, 600_000),
+  ReconcileHangs: stalls(900_000, 600_001),
+  RecoveryPointExpires: having("RecoveryPoint", "Expiring True"),
   AgentDown: having("ClusterNode", "AgentReady"),
   NodeFenced: fenced({ state: "Unknown" }),
   FenceDeviceFails: having("ClusterNode", "FencingWorks"),
@@ -66,6 +68,37 @@ it("each alert of the chart has a problem that is at least as severe and as earl
     assert.ok(rank(problems[0].severity) >= rank(labels.severity), alert);
     assert.ok(problems[0].delaySeconds <= Number.parseInt(lasts, 10) * { s: 1, m: 60, h: 3600 }[lasts.at(-1)], alert);
   }
+});
+
+it("a stall counts above the limit of its alert, and a recovery point only when it expires", () => {
+  assert.deepEqual(
+    [...ALERTS.ViewStale, ...ALERTS.ReconcileHangs].map(({ cause }) => cause),
+    [
+      "these caches have had no update for over 15 minutes: guests",
+      "these queues have reconciled one object for over 10 minutes: ha",
+    ],
+  );
+  assert.deepEqual(having("RecoveryPoint", "Ready", "Expiring False"), []);
+});
+
+it("a failed manual backup is a problem until a later backup of its guest completes", () => {
+  const backup = (phase, hour, spec = {}, status = {}) => ({
+    kind: "Backup",
+    metadata: { name: phase, creationTimestamp: `2026-01-01T0${hour}:00:00Z` },
+    spec: { guestName: "web1", ...spec },
+    status: { phase, conditions: [{ type: "Ready", status: phase === "Completed" ? "True" : "False" }], ...status },
+  });
+  const keys = (...backups) => findProblems(backups, NOW).map(({ key }) => key);
+  const unrelated = [
+    backup("Running", 3),
+    backup("Completed", 1),
+    backup("Completed", 3, {}, { dataTime: TIME }),
+    backup("Completed", 3, { guestName: "db1" }),
+    backup("Completed", 3, {}, { origin: "west" }),
+  ];
+  assert.deepEqual(keys(backup("Failed", 2), ...unrelated), ["Backup/Failed"]);
+  assert.deepEqual(keys(backup("Failed", 2), backup("Completed", 3, { policyName: "nightly" })), []);
+  assert.deepEqual(keys(backup("Failed", 2, { policyName: "nightly" })), []);
 });
 
 it("a hint hides no failure", () => {

@@ -1,6 +1,6 @@
 /** What counts as a problem, for `kubectl quorate status`, the web page and notifications. Pure. */
 import { type Finding, findCondition } from "../conditions.ts";
-import type { BackupStore, ClusterNode, Condition, GuestMirror, HAResource, Severity } from "../types.ts";
+import type { Backup, BackupStore, ClusterNode, Condition, GuestMirror, HAResource, Severity } from "../types.ts";
 import { ADVICE, type Advice } from "./problem-advice.ts";
 
 export interface Problem {
@@ -39,6 +39,7 @@ const BAD_WHEN_TRUE = new Set([
   "StoreWentBack",
   "StorageInUse",
   "Diverged",
+  "Expiring",
 ]);
 /** Either value is normal. */
 const NEUTRAL = new Set(["Armed", "WatchdogArmed", "Removable", "Cordoned", "RestartRequired"]);
@@ -56,11 +57,15 @@ const BY_REASON: Readonly<Record<string, string>> = {
 const DAY_MS = 86_400_000;
 /** A new leader still reports a fence or failover that ended within this time. */
 const RECENT_MS = 3_600_000;
+/** As in the chart's alert rules. */
+const [STALE_MS, HANGS_MS] = [900_000, 600_000];
 
 /** The problems that the conditions of a cluster's objects show, in the order of the objects. */
 export function findProblems(objects: readonly Subject[], nowMs: number): Problem[] {
+  const failed = failedManualBackups(objects.filter(({ kind }) => kind === "Backup") as Backup[]);
   const found = objects.flatMap((object) => {
     const { kind, metadata } = object;
+    if (kind === "Backup" && !failed.has(object)) return [];
     if (kind === "Mirror" && hasUnreadyGuest(metadata.name, objects)) return [];
     const byType = Map.groupBy(badConditions(object, nowMs), (condition) => typeOf(kind, condition));
     return [...byType].map(([type, conditions]) => {
@@ -111,6 +116,25 @@ export function findIncidents(
   return [...fences, ...failovers];
 }
 
+/** In milliseconds: how long each cache of a process has been silent, and how long the oldest reconcile of each queue has run. */
+export interface ProcessAges {
+  readonly caches: ReadonlyMap<string, number>;
+  readonly queues: ReadonlyMap<string, number>;
+}
+
+/** The problems of the leading controllers, which no object shows. */
+export function findStalls(cluster: string, { caches, queues }: ProcessAges): Problem[] {
+  const stall = (type: string, ages: ReadonlyMap<string, number>, limitMs: number, what: string) => {
+    const names = [...ages].flatMap(([name, ageMs]) => (ageMs > limitMs ? name : []));
+    const cause = `${what} for over ${limitMs / 60_000} minutes: ${names.join(", ")}`;
+    return names.length === 0 ? [] : [problem(type, cluster, cause, [])];
+  };
+  return [
+    ...stall("Cluster ViewStale", caches, STALE_MS, "these caches have had no update"),
+    ...stall("Cluster ReconcileHangs", queues, HANGS_MS, "these queues have reconciled one object"),
+  ];
+}
+
 /** The place of a type among the others, the worst first. */
 export function rankOfProblem(type: string): number {
   return Object.keys(ADVICE).indexOf(type in ADVICE ? type : "HAResource");
@@ -126,6 +150,7 @@ export function isBad({ type, status }: Pick<Condition, "type" | "status">): boo
 function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   // What has not run yet has not failed.
   if (SAFEGUARDS.has(kind)) return status !== "False" || reason === "Suspended" || reason === "NotRunYet";
+  if (kind === "RecoveryPoint") return type !== "Expiring";
   // The jobs of a policy show its other problems.
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
   // TopologySound and Fresh say its other reasons.
@@ -177,6 +202,19 @@ function badConditions(object: Subject, nowMs: number): Finding[] {
     ...shown,
     { type: "VerificationOverdue", status: "True", reason: "Overdue", message: `it was due at ${due}` },
   ];
+}
+
+/** Those that no later backup of their guest makes up for. A BackupPolicy reports the failures of its own. */
+function failedManualBackups(backups: readonly Backup[]): ReadonlySet<Subject> {
+  const timeOf = ({ metadata, status }: Backup) => Date.parse(status?.dataTime ?? metadata.creationTimestamp ?? "");
+  const completed = backups.filter(({ status }) => status?.phase === "Completed" && status.origin === undefined);
+  const isReplaced = (failed: Backup) =>
+    completed.some((each) => each.spec.guestName === failed.spec.guestName && timeOf(each) >= timeOf(failed));
+  return new Set(
+    backups.filter(
+      (each) => each.status?.phase === "Failed" && each.spec.policyName === undefined && !isReplaced(each),
+    ),
+  );
 }
 
 /** Then the Mirror only repeats what its GuestMirrors report. */

@@ -1,6 +1,8 @@
 import {
   BACKUP_POLICIES,
   BACKUP_STORES,
+  BACKUPS,
+  type Backup,
   type BackupPolicy,
   type BackupStore,
   CLUSTER_NODES,
@@ -28,8 +30,10 @@ import {
   type Migration,
   type Mirror,
   nodeLeaseName,
+  RECOVERY_POINTS,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
+  type RecoveryPoint,
   type ReplicationJob,
   type ReplicationPolicy,
   type ResolvedGroup,
@@ -141,6 +145,8 @@ async function namespacesWithClusters(client: Reader): Promise<string[] | undefi
 export type Safeguard =
   | BackupStore
   | BackupPolicy
+  | Backup
+  | RecoveryPoint
   | SnapshotPolicy
   | FailoverTest
   | ClusterPeer
@@ -152,6 +158,8 @@ export async function readSafeguards(client: Reader, namespace: string): Promise
   const types = [
     BACKUP_STORES,
     BACKUP_POLICIES,
+    BACKUPS,
+    RECOVERY_POINTS,
     SNAPSHOT_POLICIES,
     FAILOVER_TESTS,
     CLUSTER_PEERS,

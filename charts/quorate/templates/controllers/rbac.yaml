@@ -40,6 +40,10 @@ rules:
   - apiGroups: [quorate.dev]
     resources: [guestmirrors]
     verbs: [create]
+  # For notifications of their expiry.
+  - apiGroups: [quorate.dev]
+    resources: [recoverypoints]
+    verbs: [list]
   # What policies make for their guests.
   - apiGroups: [quorate.dev]
     resources: [haresources, replicationjobs]
