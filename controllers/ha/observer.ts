@@ -116,7 +116,11 @@ export class LeaseObserver {
     this.#gate = input.quorumOverride ? {} : observeLeases(this.#gate, samples, nodes, now, parameters);
     const membership = currentMembership(this.#observations, now, parameters);
     const { quorate, members, alive, spokeAt } = membership;
-    this.runTimes.record(membership, input.leases, now);
+    const observations = this.#observations;
+    const votes = { votes: input.votes.byNode, totalVotes: leastTotal(input.votes, observations) };
+    const { leases, quorumOverride } = input;
+    const { fenceDelay } = parameters;
+    this.runTimes.record({ membership, observations, leases, ...votes, quorumOverride, fenceDelay }, now);
     for (const member of members) this.#lastMember.set(member, now);
     this.#lookForReturn(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));

@@ -2,30 +2,56 @@
 import { nodeOfLease } from "../../crds/index.ts";
 import type { Lease } from "../../kube/index.ts";
 import { guestsIn } from "./running.ts";
-import type { MembershipView, Milliseconds } from "./step/index.ts";
+import type { FenceObservations, MembershipView, Milliseconds } from "./step/index.ts";
 
 interface NodeTimes {
   /** For all its guests. */
   until: Milliseconds;
-  /** Other agents have reported while it was no member and its own agent was silent. */
-  isDown: boolean;
+  /** Since when its agent is silent and the reports of others show that it has no quorum. */
+  outSince?: Milliseconds | undefined;
+  /** That has lasted until its watchdog fired. Its guests do not start again without the API server. */
+  isDown?: boolean;
+  /** It was last seen under a quorum override, so it may be quorate alone. */
+  readonly hadOverride: boolean;
   /** Later times, from the renewals of a host that lives by its Lease. */
   readonly guests: Map<string, Milliseconds>;
+}
+
+export interface Seen {
+  readonly membership: MembershipView;
+  readonly observations: FenceObservations;
+  readonly leases: readonly Lease[];
+  /** Of each declared node. */
+  readonly votes: Readonly<Record<string, number>>;
+  /** With those of the QDevice. */
+  readonly totalVotes: number;
+  readonly quorumOverride: boolean;
+  readonly fenceDelay: Milliseconds;
 }
 
 export class RunTimes {
   readonly #nodes = new Map<string, NodeTimes>();
 
-  record({ members, alive, spokeAt }: MembershipView, leases: readonly Lease[], now: Milliseconds): void {
-    for (const node of members) this.#nodes.set(node, { until: now, isDown: false, guests: new Map() });
+  record(seen: Seen, now: Milliseconds): void {
+    const { members, alive, spokeAt } = seen.membership;
+    const { hasQuorum, blocksQuorum } = reported(seen);
+    for (const node of members)
+      this.#nodes.set(node, { until: now, hadOverride: seen.quorumOverride, guests: new Map() });
     for (const [node, times] of this.#nodes) {
       if (members.has(node)) continue;
-      // Guests keep running while no agent reaches the API server.
-      if (alive.size > 0) times.isDown = !alive.has(node);
-      else if (!times.isDown) times.until = now;
-      if (!alive.has(node)) continue;
-      const lease = leases.find(({ metadata }) => nodeOfLease(metadata.name) === node);
-      for (const guest of guestsIn(lease) ?? []) times.guests.set(guest, spokeAt.get(node) ?? now);
+      if (alive.has(node)) {
+        times.outSince = undefined;
+        times.isDown = false;
+        const lease = seen.leases.find(({ metadata }) => nodeOfLease(metadata.name) === node);
+        for (const guest of guestsIn(lease) ?? []) times.guests.set(guest, spokeAt.get(node) ?? now);
+      } else if (hasQuorum || (blocksQuorum && !times.hadOverride)) {
+        times.outSince ??= now;
+        times.isDown ||= now - times.outSince >= seen.fenceDelay;
+      } else if (!times.isDown) {
+        // It may be in a quorate partition that does not reach the API server.
+        times.outSince = undefined;
+        times.until = now;
+      }
     }
   }
 
@@ -34,4 +60,17 @@ export class RunTimes {
     const times = this.#nodes.get(node);
     return times && Math.max(times.until, times.guests.get(guest) ?? times.until);
   }
+}
+
+/** Whether a live agent reports quorum, and whether those that report none leave too few votes for any other partition. */
+function reported({ membership, observations, votes, totalVotes }: Seen) {
+  let hasQuorum = false;
+  let without = 0;
+  for (const node of membership.alive) {
+    const report = observations[node]?.report;
+    if (!report?.members.includes(node)) continue;
+    if (report.quorate) hasQuorum ||= report.hasUnnamed !== true;
+    else without += votes[node] ?? 0;
+  }
+  return { hasQuorum, blocksQuorum: without > 0 && without * 2 >= totalVotes };
 }

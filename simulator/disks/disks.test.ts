@@ -174,6 +174,24 @@ const HISTORIES = {
     },
     ...{ ends: "node2", lost: 96 },
   },
+  "the writes while only a minority reaches the API server count towards maxDataAgeSeconds": {
+    ...{ jobs: { node3: { interval: 5 } }, guest: { max_data_age: 30 } },
+    steps: {
+      30: link("node3", { up: false }),
+      31: { op: "network.partition", cells: { node1: "a", node2: "a", node3: "b" }, without_api: ["node1", "node2"] },
+      100: power("node1", false),
+      120: { op: "network.partition", cells: { node1: "a", node2: "a", node3: "a" } },
+      121: { op: "api.reach", nodes: ["node2"], up: true },
+      170: { op: "service.consent", service },
+    },
+    ...{ ends: "node3", lost: 76 },
+  },
+  "the time in which no partition can be quorate is no age of the copies": {
+    long: true,
+    ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, policy: { isolation: "RunOn" } },
+    steps: { 40: power("node1", false), 41: ring("node2", false), 100: ring("node2", true) },
+    ...{ ends: "node2", lost: 6 },
+  },
   "an interval of 5 s loses seconds": {
     long: true,
     ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, steps: { 93: power("node1", false) } },

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RunTimes } from "./run-times.ts";
+import { currentMembership, observeLeases } from "./step/index.ts";
+
+const TIMINGS = { fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 };
+
+/**
+ * The second until which a guest may have run on node a, whose last report is fresh until second 16.
+ * @param phases after 10 s in which all are members: seconds, and the members that each live agent reports
+ */
+function ranUntil(names, phases, { qdevice = 0, hadOverride = false } = {}) {
+  const nodes = [...names];
+  const votes = Object.fromEntries(nodes.map((node) => [node, 1]));
+  const totalVotes = nodes.length + qdevice;
+  const times = new RunTimes();
+  const samples = new Map();
+  let observations = {};
+  let now = 0;
+  for (const [seconds, reports] of [[10, Object.fromEntries(nodes.map((node) => [node, names]))], ...phases])
+    for (let second = 0; second < seconds; second++) {
+      now += 1000;
+      for (const [node, [...members]] of Object.entries<string>(reports)) {
+        const report = { members, quorate: members.length * 2 > totalVotes };
+        samples.set(node, { node, token: `${now}`, holder: "agent", report });
+      }
+      observations = observeLeases(observations, [...samples.values()], nodes, now, TIMINGS);
+      const membership = currentMembership(observations, now, TIMINGS);
+      const quorumOverride = hadOverride && membership.members.has("a");
+      times.record({ membership, observations, leases: [], votes, totalVotes, quorumOverride, ...TIMINGS }, now);
+    }
+  return times.until("a", "web") / 1000;
+}
+
+const QUORATE = { b: "bc", c: "bc" };
+
+for (const [name, until, names, phases, options] of [
+  ["a quorate report without the node", 16, "abc", [[90, QUORATE]]],
+  ["reports of a minority", 100, "abc", [[90, { c: "c" }]]],
+  ["reports of a majority without quorum", 16, "abc", [[90, { b: "b", c: "c" }]]],
+  ["the other of two hosts", 16, "ab", [[90, { b: "b" }]]],
+  ["the other of two hosts without the QDevice's vote", 100, "ab", [[90, { b: "b" }]], { qdevice: 1 }],
+  ["the other of two hosts after a quorum override", 100, "ab", [[90, { b: "b" }]], { hadOverride: true }],
+  [
+    "an outage after the fence delay",
+    16,
+    "abc",
+    [
+      [30, QUORATE],
+      [60, {}],
+    ],
+  ],
+  [
+    "an outage before the fence delay",
+    100,
+    "abc",
+    [
+      [10, QUORATE],
+      [80, {}],
+    ],
+  ],
+])
+  test(`with ${name}, the age of copies counts until second ${until}`, () => {
+    assert.equal(ranUntil(names, phases, options), until);
+  });
