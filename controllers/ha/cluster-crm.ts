@@ -269,7 +269,7 @@ export class ClusterCrm {
       sameRound,
       sights: observer.sights(this.#observed(objects, now.wallMs), now.elapsedMs),
       requests,
-      // A leader that has not seen it as a member counts the age of data up to now.
+      // A leader that has not observed the node yet counts the age of data up to now.
       ranUntil: (node, guest) => wallAt(now, observer.runTimes.until(node, guest) ?? now.elapsedMs),
       wallMs: now.wallMs,
       spentResults: this.#spentResults,

@@ -35,7 +35,9 @@ export class RunTimes {
   record(seen: Seen, now: Milliseconds): void {
     const { members, alive, spokeAt } = seen.membership;
     const { hasQuorum, blocksQuorum } = reported(seen);
-    for (const node of members)
+    // A node that this replica has not seen yet may have run guests until now.
+    const unseen = Object.keys(seen.votes).filter((node) => !this.#nodes.has(node));
+    for (const node of [...members, ...unseen])
       this.#nodes.set(node, { until: now, hadOverride: seen.quorumOverride, guests: new Map() });
     for (const [node, times] of this.#nodes) {
       if (members.has(node)) continue;
@@ -55,7 +57,7 @@ export class RunTimes {
     }
   }
 
-  /** @returns undefined if this replica never saw the node as a member */
+  /** @returns undefined if this replica has not observed the node yet */
   until(node: string, guest: string): Milliseconds | undefined {
     const times = this.#nodes.get(node);
     return times && Math.max(times.until, times.guests.get(guest) ?? times.until);

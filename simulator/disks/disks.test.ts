@@ -14,6 +14,7 @@ const run = (target) => ({ op: "job.run", service, target });
 const link = (node, how) => ({ op: "transfer.link", node, ...how });
 const ring = (node, up) => ({ op: "node.ring", node, up });
 const maintenance = (node, enable) => ({ op: "maintenance", node, enable });
+const restart = { op: "leader.crash", seconds: 1, standby: false };
 const daily = { schedule: "daily" };
 const both = { node2: daily, node3: daily };
 const preferred = { groups: { g: { nodes: { node1: 3, node2: 2, node3: 1 } } }, group: "g" };
@@ -191,6 +192,22 @@ const HISTORIES = {
     ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 20 }, policy: { isolation: "RunOn" } },
     steps: { 40: power("node1", false), 41: ring("node2", false), 100: ring("node2", true) },
     ...{ ends: "node2", lost: 6 },
+  },
+  "controllers that never saw the host as a member show the loss": {
+    ...{ jobs: { node2: { interval: 5 } }, policy: { isolation: "RunOn" } },
+    steps: { 30: link("node2", { up: false }), 31: ring("node1", false), 50: restart, 90: power("node1", false) },
+    ...{ ends: "node2", lost: 66, settles: 55 },
+  },
+  "controllers that restart while a guest waits for consent show the loss": {
+    long: true,
+    ...{ jobs: { node2: { interval: 5 } }, guest: { max_data_age: 30 } },
+    steps: {
+      30: link("node2", { up: false }),
+      80: power("node1", false),
+      105: restart,
+      150: { op: "service.consent", service },
+    },
+    ...{ ends: "node2", lost: 56 },
   },
   "an interval of 5 s loses seconds": {
     long: true,
