@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { ClusterPeer, Guest, GuestMirror, GuestSpec, Promotion } from "../../crds/index.ts";
 import { accepted, describe as definitionOf, merged } from "./definition.ts";
 import { advance, begin } from "./promotions.ts";
-import { nextStatus } from "./record.ts";
+import { contactRequest, nextStatus } from "./record.ts";
 import type { Site } from "./site.ts";
 import { accept, holders } from "./standby.ts";
 import { giveVmids } from "./vmids.ts";
@@ -325,6 +325,15 @@ describe("a Promotion", () => {
       return nextStatus(site({ guestMirrors: [one] }), one, given).dataTime;
     };
     assert.deepEqual([timeOf(undefined), timeOf("47be0d81")], [NOW, later.dataTime]);
+  });
+
+  it("records the time of the final sync, also if no reconcile saw it before the peer released the guest", () => {
+    const last = { name: "n1", role: "Standby", epoch: 1, snapshotName: "last", dataTime: "2026-01-01T12:00:40Z" };
+    const answers = contactRequest(site({}), 1, {});
+    const peer = { role: "Standby", phase: "Released", epoch: 2, snapshotName: "last", answers };
+    const one = copy({}, { role: "Standby", phase: "Following", epoch: 1, dataTime: NOW, nodes: [last], peer });
+    const { phase, dataTime } = nextStatus(site({ guestMirrors: [one] }), one, nothingGiven());
+    assert.deepEqual([phase, dataTime], ["Promoting", last.dataTime]);
   });
 
   it("takes the newest of the other copies", () => {

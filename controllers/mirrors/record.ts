@@ -268,6 +268,8 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
     if (other !== undefined) return { vmid, volumes, dataTime: other.dataTime, nodeNames: [other.name] };
   }
+  // The final sync may have arrived since the last reconcile. A give-back names this time.
+  if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
   // The Guest of an earlier stay gets its new volumes only with this step.
   if (guest?.status?.nodeName === undefined || phase === "Promoting" || phase === "Releasing" || wish.isPrepared)
     return { vmid, nodeNames, volumes, dataTime };
