@@ -1,6 +1,7 @@
 /** A policy for one guest has the guest's name, and selects it by the label that `kubectl quorate create` sets. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  byAge,
   GUESTS,
   type Guest,
   HA_POLICIES,
@@ -18,6 +19,13 @@ export type Policy = KubeObject & { readonly spec: { readonly guestSelector: Lab
 
 export function isOwn({ metadata, spec }: Policy, { metadata: { name } }: Guest): boolean {
   return metadata.name === name && isDeepStrictEqual(spec.guestSelector, { matchLabels: { [GUEST_LABEL]: name } });
+}
+
+/** The oldest that selects it. */
+export function policyOf<P extends Policy>(guest: KubeObject, policies: readonly P[]): P | undefined {
+  return policies
+    .toSorted(byAge)
+    .find(({ metadata, spec }) => !metadata.deletionTimestamp && isSelected(spec.guestSelector, guest));
 }
 
 /** @throws QuorateError Usage if another policy has the name */
@@ -42,11 +50,13 @@ export async function ownChanges<P extends Policy>(
     : newObject(type, { name, namespace, labels }, { spec: { guestSelector: { matchLabels: labels }, ...spec } });
   if (guest.metadata.labels?.[GUEST_LABEL] === name) return [change];
   const labelled = edited(GUESTS, guest, {}, labels);
-  // A guest that leaves a ReplicationPolicy loses its copies.
-  const others = [...(await list(context, REPLICATION_POLICIES)), ...(await list(context, HA_POLICIES))];
-  const isAffected = ({ spec: { guestSelector } }: Policy) =>
-    isSelected(guestSelector, guest) && !isSelected(guestSelector, labelled.object);
-  if (guest.metadata.labels?.[GUEST_LABEL] !== undefined || others.some(isAffected))
+  // A guest can lose copies when it leaves its ReplicationPolicy, or when an older one takes it.
+  const kinds = [await list(context, REPLICATION_POLICIES), await list(context, HA_POLICIES)];
+  const isAffected = (policies: readonly Policy[]) => {
+    const present = policyOf(guest, policies);
+    return present !== undefined && present !== policyOf(labelled.object, policies);
+  };
+  if (guest.metadata.labels?.[GUEST_LABEL] !== undefined || kinds.some(isAffected))
     throw usageError(
       `${name} needs the label ${GUEST_LABEL}=${name}, which may remove it from another policy; set the label with kubectl`,
     );

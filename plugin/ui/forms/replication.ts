@@ -1,13 +1,10 @@
 /** How many copies a guest has, and when they are updated. Fewer copies would destroy one, so the number only rises. */
 import {
-  byAge,
   type Guest,
-  isSelected,
   POLICY_LABEL,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
   type ReplicationJob,
-  type ReplicationPolicy,
 } from "../../../crds/index.ts";
 import { checkCopies, type Surroundings, surroundingsOf } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -16,7 +13,7 @@ import { type Change, edited } from "./changes.ts";
 import { field, type GuestForm, guestOf, heading, list } from "./form.ts";
 import type { Input } from "./input.ts";
 import type { Field } from "./model.ts";
-import { isOwn, ownChanges, ownPolicy } from "./own-policy.ts";
+import { isOwn, ownChanges, ownPolicy, policyOf } from "./own-policy.ts";
 import { REPLICATION_SCHEDULES, requireJobSchedule, scheduleField } from "./timing.ts";
 
 type Timing = Partial<Pick<ReplicationJob["spec"], "schedule" | "intervalSeconds" | "timeZone">>;
@@ -97,13 +94,6 @@ export const replication: GuestForm = {
     };
   },
 };
-
-/** The oldest that selects it. */
-function policyOf(guest: Guest, policies: readonly ReplicationPolicy[]): ReplicationPolicy | undefined {
-  return policies
-    .toSorted(byAge)
-    .find(({ metadata, spec }) => !metadata.deletionTimestamp && isSelected(spec.guestSelector, guest));
-}
 
 function jobsOf(guest: Guest, jobs: readonly ReplicationJob[]): ReplicationJob[] {
   return jobs.filter(({ metadata, spec }) => spec.guestName === guest.metadata.name && !metadata.deletionTimestamp);
