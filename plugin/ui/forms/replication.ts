@@ -5,6 +5,7 @@ import {
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
   type ReplicationJob,
+  type ReplicationPolicy,
 } from "../../../crds/index.ts";
 import { checkCopies, type Surroundings, surroundingsOf } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
@@ -78,9 +79,9 @@ export const replication: GuestForm = {
           throw usageError(`--copies must be at least ${least}; a copy can be removed only with kubectl`);
         if (count > Math.max(jobs.length, policy?.spec.targets.count ?? 0)) checkStorage(guest, count, around);
         const changes: Change[] = manual.map((job) =>
-          edited(REPLICATION_JOBS, job, timingOf(input, job.metadata.name, job.spec)),
+          edited(REPLICATION_JOBS, job, timingOf(input, job.metadata.name, job)),
         );
-        const spec = { targets: { ...policy?.spec.targets, count }, ...timingOf(input, "", policy?.spec ?? {}) };
+        const spec = { targets: { ...policy?.spec.targets, count }, ...timingOf(input, "", policy) };
         if (isShared) changes.push(edited(REPLICATION_POLICIES, policy, spec));
         else if (policy !== undefined || count > manual.length)
           changes.push(...(await ownChanges(context, guest, REPLICATION_POLICIES, policy, spec)));
@@ -112,10 +113,18 @@ function timingFields(job: string, { schedule = "*/15", intervalSeconds }: Timin
   ];
 }
 
-function timingOf(input: Input, job: string, { timeZone = "UTC" }: Timing): object {
-  const schedule = input.given(`schedule/${job}`);
-  requireJobSchedule(schedule, timeZone);
-  return { schedule, intervalSeconds: input.count(`interval/${job}`) };
+function timingOf(input: Input, job: string, before: ReplicationJob | ReplicationPolicy | undefined): object {
+  const timing = { schedule: input.given(`schedule/${job}`), intervalSeconds: input.count(`interval/${job}`) };
+  requireJobSchedule(timing.schedule, before?.spec.timeZone ?? "UTC");
+  if (before === undefined) return timing;
+  const { kind, metadata, spec } = before;
+  // A retention counts snapshots, or intervals that have one, so more frequent runs expire older ones.
+  const hasRetention = [spec.retention?.source, spec.retention?.target].some((side) => side?.last || side?.grid);
+  if (hasRetention && (timing.intervalSeconds ?? timing.schedule) !== (spec.intervalSeconds ?? spec.schedule))
+    throw usageError(
+      `${kind} "${metadata.name}" retains snapshots, and another schedule or interval can delete the older ones; to change it: kubectl edit ${kind.toLowerCase()} ${metadata.name} -n ${metadata.namespace}`,
+    );
+  return timing;
 }
 
 function checkStorage({ spec: { volumes = [] } }: Guest, copies: number, { cluster, nodes }: Surroundings): void {

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { linesOf } from "./changes.ts";
+import { Input } from "./input.ts";
+import { replication } from "./replication.ts";
+
+const guest = { kind: "Guest", metadata: { name: "web", labels: { tier: "gold" } }, spec: {} };
+const SPECS = {
+  ReplicationJob: { guestName: "web", targetNodeName: "n2" },
+  ReplicationPolicy: { guestSelector: { matchLabels: guest.metadata.labels }, targets: { count: 1 } },
+};
+
+/** The review of an edit of one nightly job or policy. */
+async function review(kind, retention, edits) {
+  const spec = { ...SPECS[kind], schedule: "02:00", retention: { source: {}, target: {}, ...retention } };
+  const items = { Cluster: [{ metadata: {} }], [kind]: [{ kind, metadata: { name: "a", namespace: "lab" }, spec }] };
+  const client = {
+    get: async (type) => (type.kind === "Guest" ? guest : undefined),
+    list: async (type) => ({ items: items[type.kind] ?? [] }),
+  };
+  const { fields, plan } = await replication.open({ client, namespace: "lab", subject: "web" });
+  const values = Object.fromEntries(fields.map(({ name, value }) => [name, value]));
+  for (const [name, value] of Object.entries(edits)) values[`${name}/${kind === "ReplicationJob" ? "a" : ""}`] = value;
+  return (await plan(new Input(fields, values))).changes.flatMap(linesOf);
+}
+
+for (const kind of Object.keys(SPECS))
+  test(`the timing of a ${kind} changes only if it has no retention`, async () => {
+    for (const retention of [{ target: { last: 30 } }, { source: { last: 30 } }, { target: { grid: "24x1h" } }]) {
+      for (const edits of [{ interval: "5" }, { schedule: "hourly" }])
+        await assert.rejects(review(kind, retention, edits), /can delete the older ones.*kubectl edit \w+ a -n lab/);
+      assert.deepEqual(await review(kind, retention, {}), []);
+    }
+    assert.deepEqual(await review(kind, { target: { last: 0 } }, { interval: "5" }), [
+      `${kind} a, intervalSeconds: (none) → 5`,
+    ]);
+  });
