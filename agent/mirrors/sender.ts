@@ -199,7 +199,7 @@ export class Sender {
         { ...parts, storage: (storage) => storages.of(storage), onProgress: (progress) => display.sent(progress) },
         how.signal,
       );
-      if (result.outcome === "Failed") throw new QuorateError(result, result.message.replace(...REMEDY));
+      if (result.outcome === "Failed") throw new QuorateError(result, result.message.replaceAll(...REMEDY));
       runs.inc({ namespace, guest: name, outcome: "Succeeded", reason: "" });
       sentBytes.inc({ namespace, guest: name }, result.bytes);
       log[result.bytes > 0 ? "info" : "debug"]({ guest: name, run: result.log, bytes: result.bytes }, "mirrored");

@@ -11,6 +11,7 @@ import {
   type VolumeRef,
   type VolumeState,
 } from "../storage/index.ts";
+import { isAddedAfterBase } from "./added-volumes.ts";
 import { newestCompleteSet, planVolume } from "./planner.ts";
 import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 import { RunLog } from "./run-log.ts";
@@ -68,12 +69,11 @@ export function forward(
         const ended = { ...disk, tookOverAt: Number.POSITIVE_INFINITY };
         const plan = planVolume(ended, copy, others, "Skip", earlier);
         // The mirror began again on this node while the target was away.
-        if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && copy.replicaOf === job) {
+        const isObsolete = copy.replicaOf === job || isAddedAfterBase(copy, here, there);
+        if (plan.kind === "conflict" && plan.reason === "NoCommonBase" && isObsolete) {
           const kept = await parts.target.setAside(job, ref);
-          throw new QuorateError(
-            "Aborted",
-            `${target} keeps its obsolete copy as ${kept}; the next run sends everything`,
-          );
+          const message = `${target} keeps its obsolete copy as ${kept}; the next run sends everything`;
+          throw new QuorateError("Aborted", message);
         }
         if (plan.kind === "conflict") throw new QuorateError(plan.reason, `to ${target}: ${plan.message}`);
         const run = new VolumeRun(context, { ref, storage, source: disk, target: copy, plan: upTo(newest, plan) });

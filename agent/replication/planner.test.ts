@@ -3,6 +3,7 @@ import { describe, test } from "node:test";
 import { fc } from "../../lib/testing/properties.ts";
 import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
+import { hasAddedVolume, isAddedAfterBase } from "./added-volumes.ts";
 import { leftovers, newestCompleteSet, planCleanup, planVolume, stepsOf } from "./planner.ts";
 
 const id = { vmid: 100, volume: "root" };
@@ -604,4 +605,16 @@ test("a replica of other software with data of its own is never set aside, also 
   const target = side("7:__replicate_100-0_1__");
   assert.equal(planVolume(source, target).beyond, "Nothing");
   assert.equal(planVolume(source, { ...target, writtenBytes: 1 }).reason, "TargetModified");
+});
+
+test("a copy without a common snapshot is obsolete only if it is younger than the base of another volume", () => {
+  const isObsolete = (added: VolumeState, first = replica("1", "2")) =>
+    isAddedAfterBase(added, [{ ...side("1", "3"), tookOverAt: 100 }, side("3")], [first, added]);
+  assert.equal(isObsolete(replica("2")), true);
+  assert.equal(isObsolete(side("2")), false, "a guest's own disk");
+  assert.equal(isObsolete({ ...replica("2"), guest: "other" }), false, "of another guest");
+  assert.equal(isObsolete(replica("1", "2")), false, "it existed at the base");
+  assert.equal(isObsolete(replica("2"), replica("2")), false, "no volume has a base");
+  assert.equal(hasAddedVolume([replica("1", "2"), replica("2")]), true);
+  assert.equal(hasAddedVolume([replica("1", "2"), replica("1", "2"), absent]), false);
 });

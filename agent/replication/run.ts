@@ -17,6 +17,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
+import { hasAddedVolume, isAddedAfterBase } from "./added-volumes.ts";
 import {
   type ConflictReason,
   epochOn,
@@ -183,7 +184,7 @@ class Run {
     return success;
   }
 
-  /** The volumes on the target. Those that are in the way are set aside first, if a person has consented to that for this target, or they are obsolete standby copies. */
+  /** The volumes on the target. Those that are in the way are set aside first, if a person has consented to that for this target, or they are obsolete. */
   async #target(): Promise<VolumeState[]> {
     const { job, volumes, target, settings, mirror } = this.#request;
     if (volumes.length === 0)
@@ -192,12 +193,14 @@ class Run {
     const hasConsent = settings?.setAsideOnNodeName === target;
     // A node that was away while its site was the standby may have nothing in common with the promoted disks.
     const isOfStandby = ({ replicaOf }: VolumeState) => mirror === undefined && isOwnerId(replicaOf);
-    if (!hasConsent && !there.some(isOfStandby)) return there;
+    if (!hasConsent && !there.some(isOfStandby) && !hasAddedVolume(there)) return there;
     const here = await this.#inspect();
     const reasons = there.map((copy, i) => {
       const plan = here[i] && planVolume(here[i], copy);
       if (plan?.kind !== "conflict") return undefined;
-      const isObsolete = plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === here[i]?.guest;
+      const isObsolete =
+        plan.reason === "NoCommonBase" &&
+        ((isOfStandby(copy) && copy.guest === here[i]?.guest) || isAddedAfterBase(copy, here, there));
       return isObsolete || (hasConsent && IN_THE_WAY.includes(plan.reason)) ? plan.reason : undefined;
     });
     // The target must not lose its copy to a run that is refused for another reason.
