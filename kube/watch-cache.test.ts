@@ -28,6 +28,7 @@ class Source {
   lists = 0;
   /** resourceVersion each watch began at. */
   watches: string[] = [];
+  timeouts: (number | undefined)[] = [];
   listError: Error | undefined;
   probes = 0;
   probeError: Error | undefined;
@@ -67,10 +68,12 @@ class Source {
 
   async *#watch(options: {
     resourceVersion: string;
+    timeoutSeconds?: number;
     signal?: AbortSignal;
     onBytes?: () => void;
   }): AsyncGenerator<WatchEvent<ConfigMap>> {
     this.watches.push(options.resourceVersion);
+    this.timeouts.push(options.timeoutSeconds);
     const queue: (Step | "end")[] = [];
     let arrived = Promise.withResolvers<void>();
     this.#send = (step) => {
@@ -292,6 +295,16 @@ describe("a watch cache", () => {
     await clock.advance(0);
     assert.equal(source.lists, 2);
     assert.equal(cache.lastSeenAgeMs(), 0);
+  });
+
+  it("shortens a stream by the silence at the end of the previous one", async () => {
+    await startWatching({ random: () => 0 });
+    await clock.advance(2_000);
+    source.send({ type: "MODIFIED", object: configMap("a", 101) });
+    await clock.advance(20_000);
+    source.send("end");
+    await clock.advance(0);
+    assert.deepEqual([source.lists, source.timeouts], [1, [30, 10]]);
   });
 
   it("lists anew when it is asked to, whatever the stream says", async () => {

@@ -64,6 +64,7 @@ export function cacheAges(): Map<string, number> {
 
 const RECONNECT = { baseMs: 100, maxMs: 5_000 };
 const WORKED_MS = 1_000;
+const SHORTEST_WATCH_SECONDS = 5;
 
 /**
  * A local copy of all objects of a kind, kept fresh by list and watch. Objects are frozen and come without managedFields. After a lost
@@ -304,7 +305,12 @@ export class WatchCache<T extends KubeObject> {
   async #watch(stop: AbortSignal): Promise<void> {
     const { client, type, namespace, labelSelector, fieldSelector } = this.#options;
     if (this.#waiting.length > 0) return;
-    const limitSeconds = this.#options.watchSeconds ?? 30;
+    const { watchSeconds = 30 } = this.#options;
+    // The silence at the end of the last stream counts, or a quiet cache would be unconfirmed for two whole streams.
+    const limitSeconds = Math.max(
+      Math.min(watchSeconds, SHORTEST_WATCH_SECONDS),
+      watchSeconds - this.lastSeenAgeMs() / 1000,
+    );
     const stream = new AbortController();
     this.#stream = stream;
     const onStop = () => stream.abort(stop.reason);
