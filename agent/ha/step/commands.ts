@@ -53,7 +53,8 @@ function obeyAll(underHa: boolean, world: World): readonly Change[] {
 
 /**
  * Ends each move whose command no longer holds: somebody cancelled it, or the guest left HA. Then the guest's new command is carried out. A live
- * migration also ends when the host has to end its guests.
+ * migration also ends when the host has to end its guests. On an isolated host, so does any move that has not stopped its guest yet: its copy may
+ * take hours, and the other guests cannot fail over before it ends.
  */
 export function giveUpMoves(world: World): readonly Change[] {
   const { view, state } = world;
@@ -63,7 +64,9 @@ export function giveUpMoves(world: World): readonly Change[] {
     .filter((id) => {
       const work = named(view.work, id);
       if (work?.action !== "move" || work.outcome !== undefined) return false;
-      return named(view.guests, id)?.command.uid !== work.uid || (mustEnd && work.mode === "live");
+      const guest = named(view.guests, id);
+      const isCopying = state.isolation !== undefined && guest?.running === true && guest.withoutHa === undefined;
+      return guest?.command.uid !== work.uid || (mustEnd && work.mode === "live") || isCopying;
     })
     .map((guest) => ({ effects: [{ type: "giveUpMove", guest }] }));
 }

@@ -55,6 +55,20 @@ describe("a host without quorum that others have replaced", () => {
     );
   });
 
+  it("cancels a move that still copies, and sends the last changes of its guest even if that has just stopped", () => {
+    const move = { uid: "u1", action: "move", mode: "restart", target: "n2" } as const;
+    const step = (view: Partial<LrmView>, state: LrmState) =>
+      lrmStep(state, { ...cutOff, ...view }, 0, DEFAULT_LRM_PARAMETERS);
+    const isolated = step({ work: { web: move } }, serving).state;
+    const guests = { web: { ...web, running: false } };
+    assert.deepEqual(effectsOf({ guests, work: { web: move } }, isolated), [], "a final sync continues");
+    const { state, effects } = step({ work: { web: move } }, isolated);
+    assert.deepEqual(effects, [{ type: "giveUpMove", guest: "web" }]);
+    const failed = effectsOf({ guests, work: { web: { ...move, outcome: "Failed" } } }, state);
+    assert.ok(!failed.some(({ type }) => type === "releaseLease"));
+    assert.deepEqual(effectsOf({ guests }, state), [{ type: "handOver", guest: "web", uid: "u1" }]);
+  });
+
   it("is reset when a guest can't be ended", () => {
     const { state } = lrmStep(serving, cutOff, 0, DEFAULT_LRM_PARAMETERS);
     assert.deepEqual(

@@ -23,19 +23,29 @@ export function giveGuestsUp(world: World): readonly Change[] {
   const told =
     isolation === undefined ? [lrmEvent("isolation.given-up", undefined, { guests: mayRun(world).length })] : [];
   const begun = begunWork(world);
-  const ends = runningHere(view).filter(
+  // Such a guest may have stopped just as its move was cancelled. Its last changes must still be sent.
+  const cancelled = [...new Set([...(isolation?.cancelled ?? []), ...cancelledRestarts(world)])];
+  const unsent = cancelled.filter((id) => named(view.guests, id)?.node === view.node);
+  const ends = [...new Set([...runningHere(view), ...unsent])].filter(
     (id) => !guests.includes(id) && named(view.work, id) === undefined && !begun.includes(id),
   );
   const begins: Change = {
     events: told,
     effects: ends.map((guest) => ({ type: "handOver", guest, uid: named(view.guests, guest)?.command.uid ?? "" })),
-    state: { isolation: { since, guests: [...guests, ...ends] } },
+    state: { isolation: { since, guests: [...guests, ...ends], ...(cancelled.length > 0 && { cancelled }) } },
   };
-  if (ends.length > 0 || guardedWorkRuns(world)) return [begins];
+  if (ends.length > 0 || guardedWorkRuns(world) || unsent.some((id) => !guests.includes(id))) return [begins];
   if (mayRun(world).length === 0) return [begins, { effects: [{ type: "releaseLease", cause: "isolation" }] }];
   if (now - since < ENDS_WITHIN) return [begins];
   const why = `no quorum, and guests could not be ended within ${ENDS_WITHIN / 1000} s`;
   return [begins, { effects: [{ type: "expireWatchdog", why }] }];
+}
+
+/** The guests under HA whose move by restart this step cancels. */
+function cancelledRestarts({ view, effects }: World): string[] {
+  return effects
+    .flatMap((effect) => (effect.type === "giveUpMove" ? effect.guest : []))
+    .filter((id) => named(view.work, id)?.mode !== "live" && named(view.guests, id)?.withoutHa === undefined);
 }
 
 /** Nobody starts a guest elsewhere whose host is to stay, is disarmed, or is ignored: such a guest runs on. So do all, if none has a copy. */

@@ -192,7 +192,12 @@ export interface LrmState {
   /** When all stops had ended while some guests still seemed to run. What was seen of them may be older. */
   readonly shutdownStoppedAt?: Milliseconds;
   /** Since when this host gives up its guests because others have quorum without it, and those it has ended, or tried to. */
-  readonly isolation?: { readonly since: Milliseconds; readonly guests: readonly string[] };
+  readonly isolation?: {
+    readonly since: Milliseconds;
+    readonly guests: readonly string[];
+    /** Guests whose move by restart was cancelled for it. */
+    readonly cancelled?: readonly string[];
+  };
   /** Guests that the shutdown plan has stopped, or tried to. */
   readonly shutdownStops: readonly string[];
   readonly exited: boolean;
