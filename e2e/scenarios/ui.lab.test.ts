@@ -1,11 +1,12 @@
 /** The page, the dashboard and `check`, on real hosts and through a failover. Screenshots go to build/ui. The steps go on after a failure. */
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, afterEach, before, describe, it } from "node:test";
 import { execa } from "execa";
+import { PATHS } from "../../agent/runtime/index.ts";
 import { ensureDebianGuest, labUp, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { launchBrowser, newPage, startUi } from "../../plugin/ui/testing/browser.ts";
@@ -289,20 +290,37 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     const problems = ["Host was fenced: n1", "Scheduled backup fails: often", "Storage has failed: n1"];
     const states = (problem) =>
       notified.filter((line) => line.endsWith(`] ${problem}`)).map((line) => line.startsWith("[Resolved]"));
-    const [store, away] = [join(lab.shared, "backups"), join(lab.shared, "away")];
-    renameSync(store, away);
+    // The store stays well, so that the backup itself fails. Its source is the guest's node while the job is suspended.
+    const [n2, staging] = [lab.host("n2"), `${PATHS.backups}/staging`];
+    const suspendJobs = async (suspend) => {
+      for (const job of ["web1.n2", "db1.n2"])
+        await installed.kubectl([
+          "patch",
+          "replicationjob",
+          job,
+          "--type=merge",
+          "-p",
+          JSON.stringify({ spec: { suspend } }),
+        ]);
+    };
+    await suspendJobs(true);
+    await n2.run("rm", ["-rf", staging]);
+    await n2.run("touch", [staging]);
     const used = Number(await n1.output("zfs", ["get", "-Hpo", "value", "used", "tank/guests"]));
     await n1.run("zfs", ["set", `quota=${used + 2 ** 20}`, "tank/guests"]);
-    await until("the messages", () => problems.every((each) => states(each).length > 0), BOOT_MS);
-    const record = async () => (await installed.cluster()).status.notifications.problems;
-    await until("their record", async () =>
-      (await record()).every((each) => each.endTime || each.announcedTo.length > 0),
-    );
-    const pods = ["pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component=controllers"];
-    await lab.kubectl(["delete", ...pods, "--grace-period=1"]);
-    renameSync(away, store);
-    await n1.run("zfs", ["set", "quota=none", "tank/guests"]);
-    await installed.plugin("backup", "list", "--refresh");
+    try {
+      await until("the messages", () => problems.every((each) => states(each).length > 0), BOOT_MS);
+      const record = async () => (await installed.cluster()).status.notifications.problems;
+      await until("their record", async () =>
+        (await record()).every((each) => each.endTime || each.announcedTo.length > 0),
+      );
+      const pods = ["pods", "-n", "quorate-system", "-l", "app.kubernetes.io/component=controllers"];
+      await lab.kubectl(["delete", ...pods, "--grace-period=1"]);
+    } finally {
+      await n2.run("rm", [staging]);
+      await n1.run("zfs", ["set", "quota=none", "tank/guests"]);
+      await suspendJobs(false);
+    }
     await until("the resolutions", () => problems.every((each) => states(each).includes(true)), BOOT_MS);
     for (const each of problems) assert.deepEqual(states(each), [false, true], each);
   });
