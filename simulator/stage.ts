@@ -31,6 +31,7 @@ export interface Site {
   readonly peers: NodeParts["peers"];
   isPrimary(guest: string): boolean;
   isAtPeer(guest: string): boolean;
+  isFarBehindPeer(guest: string, dataAt: number): boolean;
   written(write: StoreWrite): void;
 }
 
@@ -76,6 +77,8 @@ export interface Stage {
   isPrimary(guest: string): boolean;
   /** The other site has taken the guest over, whether or not this one knows it. */
   isAtPeer(guest: string): boolean;
+  /** A failover to data of this time waits for consent, because the other site has a much newer copy. */
+  isFarBehindPeer(guest: string, dataAt: number): boolean;
   env(kind: string, data: Readonly<Record<string, unknown>>): void;
 }
 

@@ -200,6 +200,10 @@ export class World implements Stage {
     return this.#site?.isAtPeer(guest) ?? false;
   }
 
+  isFarBehindPeer(guest: string, dataAt: number): boolean {
+    return this.#site?.isFarBehindPeer(guest, dataAt) ?? false;
+  }
+
   /** All hosts and the controllers work, and every guest that is wanted runs or waits for a person. */
   get isWell(): boolean {
     const isWhole = [...this.nodes.values()].every(

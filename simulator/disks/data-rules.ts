@@ -206,7 +206,8 @@ export class DataRules implements DiskObserver {
   #mayUse(guest: Writer, { node, content }: Holder): boolean {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
-    return this.#world.time.now - (content?.at ?? 0) + 2000 < limit;
+    const at = content?.at ?? 0;
+    return this.#world.time.now - at + 2000 < limit && !this.#world.isFarBehindPeer(guest.name, at);
   }
 
   #requireRunning(guest: Writer): void {

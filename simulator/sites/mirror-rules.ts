@@ -20,6 +20,8 @@ export class MirrorRules {
   readonly #falselyConfirmed = new Set<string>();
   /** Guests whose epoch was raised without a handover, until that site is active. */
   readonly #seized = new Set<string>();
+  /** By guest: the restarted primary that an unplanned promotion has released from its wait for the peer. */
+  readonly #released = new Map<string, World>();
   #disconnectedAt = 0;
 
   constructor(sites: Sites) {
@@ -30,6 +32,11 @@ export class MirrorRules {
   awaitsPeer(cluster: World, guest: string): boolean {
     const sites = this.#sites;
     return waitsForPeer(sites.record(cluster, guest)) && sites.time.now - this.#disconnectedAt < CONNECTED_MS;
+  }
+
+  /** The administrator has accepted that the guest starts here without what it wrote at the peer. */
+  isReleased(cluster: World, guest: string): boolean {
+    return this.#released.get(guest) === cluster && cluster.isAtPeer(guest);
   }
 
   /** Call it after each operation, and every second. */
@@ -78,7 +85,12 @@ export class MirrorRules {
   #recordWritten(cluster: World, before: GuestMirror | undefined, { metadata: { name }, status }: GuestMirror): void {
     const sites = this.#sites;
     const { phase, role, epoch = 0, nodeNames: [node] = [] } = status ?? {};
+    const isUnplanned = openPromotions(cluster).some(
+      ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
+    );
+    if (isUnplanned && waitsForPeer(before)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
+    if (this.#released.get(name) === cluster) this.#released.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });
     const peerEpoch = sites.record(sites.peerOf(cluster), name)?.status?.epoch ?? 0;
     if (phase === "Promoting" && epoch > peerEpoch) this.#seized.add(name);
@@ -87,9 +99,6 @@ export class MirrorRules {
     const holder = before.status.nodeNames?.[0] ?? node;
     if (holder === undefined) return;
     const { content } = sites.disks.pool(holder).startable(guest.volumes) ?? {};
-    const isUnplanned = openPromotions(cluster).some(
-      ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
-    );
     // The administrator has accepted the loss.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     if (content === guest.newest) return;

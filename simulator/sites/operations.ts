@@ -38,6 +38,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   "mirror.run": (op, _, sites) => runMirror(sites, String(op.service)),
   /** The Mirror is deleted, and applied again after `seconds`. */
   "mirror.reapply": ({ service, seconds = 1 }, _, sites) => {
+    if (sites.scenario.services[String(service)]?.mirror === undefined) return;
     remove(homeOf(sites, String(service)), MIRRORS, String(service));
     sites.time.after(Number(seconds) * 1000, () => createMirror(sites, String(service)));
   },

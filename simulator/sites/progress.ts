@@ -28,6 +28,7 @@ import {
   isFaultless,
   isHealthy,
   mirroredGuests,
+  newestOn,
   openPromotions,
   type Sites,
 } from "./sites.ts";
@@ -133,7 +134,7 @@ export class Progress {
   }
 
   #withoutAgent(cluster: World): Stall[] {
-    const { api, disks, guests, nodes, names } = cluster;
+    const { api, guests, nodes, names } = cluster;
     for (const { agentRuns, bootId } of nodes.values()) if (agentRuns) this.#bootsWithAgent.add(bootId);
     const [host] = [...nodes.values()].filter(({ power, bootId }) => power && !this.#bootsWithAgent.has(bootId));
     if (host === undefined) return [];
@@ -142,13 +143,8 @@ export class Progress {
     const isReady = (node: string) => isHealthy(cluster, node) && !cluster.host(node).isInMaintenance(api);
     if (!isArmed || !hasControllers(cluster) || others.length < 2 || !others.every(isReady)) return [];
     return api.all(HA_RESOURCES).flatMap(({ metadata: { name: guest }, spec }): Stall[] => {
-      const { volumes = [] } = disks.writers.get(guest) ?? {};
-      const newestOn = (hosts: readonly string[]) =>
-        Math.max(
-          ...hosts.flatMap((node) => disks.pool(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
-        );
-      const [here, atPeer] = [newestOn(others), newestOn(this.#sites.peerOf(cluster).names)];
-      const hasData = spec.maxDataAgeSeconds === undefined && here >= Math.max(0, atPeer - BEHIND_PEER_MS);
+      const here = newestOn(cluster, guest, others);
+      const hasData = spec.maxDataAgeSeconds === undefined && here >= 0 && !cluster.isFarBehindPeer(guest, here);
       const isDown = spec.state === "Started" && cluster.isPrimary(guest) && guests.nodesOf(guest).length === 0;
       const waits = isDown && hasData && boundNode(cluster, guest) === host.name;
       return waits ? [{ kind: "progress.host-without-agent", cluster, guest, shown: { node: host.name } }] : [];
@@ -170,9 +166,6 @@ export class Progress {
     });
   }
 }
-
-/** A failover to a copy that is older than the peer's by more than this waits for consent. */
-const BEHIND_PEER_MS = 300_000;
 
 /** By the plural of a kind: why the restore of such an object failed. */
 const FAILURES: Readonly<Record<string, (object: never) => string | undefined>> = {

@@ -20,7 +20,7 @@ import { createMirrors, pair } from "./objects.ts";
 import { operate } from "./operations.ts";
 import { Overlaps } from "./overlaps.ts";
 import { Progress } from "./progress.ts";
-import type { Sites } from "./sites.ts";
+import { BEHIND_PEER_MS, newestOn, type Sites } from "./sites.ts";
 
 const CHECK_MS = 1_000;
 /** From the last fault to the first check whether the run can end. */
@@ -67,7 +67,11 @@ export class SiteWorld implements Sites {
     const rules = (node: string) => world.clusterOf(node).dataRules;
     disks.observer = {
       isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
-      starts: (guest, node) => rules(node).starts(guest, node),
+      starts: (guest, node) => {
+        // With a history at each site, no rule on data can tell which records are the newest.
+        if (world.#mirrorRules.isReleased(world.clusterOf(node), guest.name)) world.time.stop();
+        else rules(node).starts(guest, node);
+      },
       resumes: (guest, node) => rules(node).resumes(guest, node),
       stopped: (guest, node) => rules(node).stopped(guest, node),
       lacksDisks: (guest, node) => rules(node).lacksDisks(guest, node),
@@ -147,6 +151,8 @@ export class SiteWorld implements Sites {
         peers: (access) => link.of(name, access),
         isPrimary: (guest) => clusters.size === 2 && this.#isActive(cluster, guest),
         isAtPeer: (guest) => clusters.size === 2 && this.primaryOf(guest) !== cluster,
+        isFarBehindPeer: (guest, dataAt) =>
+          clusters.size === 2 && dataAt < newestOn(cluster, guest, this.peerOf(cluster).names) - BEHIND_PEER_MS,
         written: (write) => clusters.size === 2 && this.#written(cluster, write),
       },
     );

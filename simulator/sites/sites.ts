@@ -59,3 +59,14 @@ export function isFaultless({ link, clusters }: Sites): boolean {
   const isWhole = (cluster: World) => hasControllers(cluster) && cluster.names.every((n) => isHealthy(cluster, n));
   return link.isUp && [...clusters.values()].every(isWhole);
 }
+
+/** A failover to a copy that is older than the peer's by more than this waits for consent. */
+export const BEHIND_PEER_MS = 300_000;
+
+/** The time of the guest's newest data on these hosts, of either site. */
+export function newestOn({ disks }: World, guest: string, hosts: readonly string[]): number {
+  const { volumes = [] } = disks.writers.get(guest) ?? {};
+  return Math.max(
+    ...hosts.flatMap((node) => disks.pool(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
+  );
+}
