@@ -83,7 +83,7 @@ describe("the rules of the house", () => {
       only: [
         /^kube\//,
         /^crds\/index\.ts$/,
-        /^lib\/(backoff|errors|clock|log|named)\.ts$/,
+        /^lib\/(backoff|errors|clock|live-set|log|named)\.ts$/,
         /^node:/,
         /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client|ws)$/,
       ],
@@ -120,7 +120,7 @@ describe("the rules of the house", () => {
       only: [
         /^controllers\//,
         /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
-        /^lib\/(backoff|errors|clock|log|named|schedule\/index)\.ts$/,
+        /^lib\/(backoff|errors|clock|live-set|log|named|schedule\/index)\.ts$/,
         /^node:/,
         /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
       ],

@@ -1,6 +1,7 @@
 import type { BackoffLimits } from "../lib/backoff.ts";
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { classify, type ErrorClass, type QuorateError } from "../lib/errors.ts";
+import { LiveSet } from "../lib/live-set.ts";
 import { type Logger, processLog } from "../lib/log.ts";
 import { counter, gauge, histogram } from "./metrics.ts";
 import { type Task, TaskRunner } from "./task-runner.ts";
@@ -44,7 +45,7 @@ const RETRY: Record<ErrorClass, BackoffLimits> = {
 
 const adds = counter("quorate_queue_adds_total", "Keys added.", ["queue"]);
 const waited = histogram("quorate_queue_wait_duration_seconds", "Time a key was due before its turn came.", ["queue"]);
-const queues = new Set<WorkQueue>();
+const queues = new LiveSet<WorkQueue>();
 gauge("quorate_queue_depth", "Keys that wait for their turn.", ["queue"], (g) => {
   g.reset();
   for (const queue of queues) g.set({ queue: queue.name }, queue.depth);

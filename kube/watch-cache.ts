@@ -1,6 +1,7 @@
 import { backoffMs, jittered } from "../lib/backoff.ts";
 import { type Clock, systemClock } from "../lib/clock.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
+import { LiveSet } from "../lib/live-set.ts";
 import { type Logger, processLog } from "../lib/log.ts";
 import { ApiError, GoneError } from "./api-errors.ts";
 import type { KubeApi } from "./client.ts";
@@ -43,23 +44,26 @@ const relisted = counter("quorate_watch_relisted_total", "Full lists fetched by 
 const failed = counter("quorate_watch_error_total", "Lists and watches that failed.", ["cache", "reason"]);
 const gone = counter("quorate_watch_gone_total", "Watches whose resourceVersion the server no longer knew.", ["cache"]);
 const received = counter("quorate_watch_events_total", "Watch events received.", ["cache", "type"]);
-const running = new Map<string, Set<WatchCache<never>>>();
+const running = new LiveSet<WatchCache<never>>();
+const runningByName = () => Map.groupBy(running, ({ name }) => name);
 gauge("quorate_watch_last_seen_seconds", "Age of the last sign of life of the oldest stream.", ["cache"], (g) => {
   g.reset();
   for (const [cache, ageMs] of cacheAges()) g.set({ cache }, ageMs / 1000);
 });
 gauge("quorate_watch_objects", "Objects held.", ["cache"], (g) => {
   g.reset();
-  for (const [cache, all] of running)
+  for (const [cache, all] of runningByName())
     g.set(
       { cache },
-      [...all].reduce((sum, one) => sum + one.size, 0),
+      all.reduce((sum, one) => sum + one.size, 0),
     );
 });
 
 /** By cache of this process: the age in milliseconds of the last sign of life of its oldest stream. */
 export function cacheAges(): Map<string, number> {
-  return new Map([...running].map(([cache, all]) => [cache, Math.max(...[...all].map((one) => one.lastSeenAgeMs()))]));
+  return new Map(
+    [...runningByName()].map(([cache, all]) => [cache, Math.max(...all.map((one) => one.lastSeenAgeMs()))]),
+  );
 }
 
 const RECONNECT = { baseMs: 100, maxMs: 5_000 };
@@ -119,8 +123,7 @@ export class WatchCache<T extends KubeObject> {
    */
   start(): Promise<void> {
     if (this.#loop === undefined && !this.#stopping.signal.aborted) {
-      const peers = running.get(this.name) ?? new Set();
-      running.set(this.name, peers.add(this as unknown as WatchCache<never>));
+      running.add(this as unknown as WatchCache<never>);
       this.#loop = this.#run();
     }
     return this.#synced.promise;
@@ -131,9 +134,7 @@ export class WatchCache<T extends KubeObject> {
     this.#stopping.abort(new QuorateError("CacheStopped", `the cache of ${this.name} was stopped`));
     this.#synced.reject(this.#stopping.signal.reason);
     for (const waiting of this.#waiting.splice(0)) waiting.reject(this.#stopping.signal.reason);
-    const peers = running.get(this.name);
-    peers?.delete(this as unknown as WatchCache<never>);
-    if (peers?.size === 0) running.delete(this.name);
+    running.delete(this as unknown as WatchCache<never>);
     await this.#loop;
   }
 
@@ -297,7 +298,7 @@ export class WatchCache<T extends KubeObject> {
   /** The other caches of this client that have not listed since. */
   #tellOthers(place: string): void {
     this.#log.warn({ place }, "etcd went back in time, as after a restore: everything is listed again");
-    for (const other of [...running.values()].flatMap((peers) => [...peers]) as unknown as WatchCache<T>[])
+    for (const other of [...running] as unknown as WatchCache<T>[])
       if (other !== this && other.#options.client === this.#options.client && isEarlierVersion(place, other.#place))
         void other.relist();
   }

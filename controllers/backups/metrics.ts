@@ -1,10 +1,11 @@
 import { findCondition, withoutStandbys } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
+import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { agesOf, createdAt, unselected } from "./coverage.ts";
 
 /** Those of this process while it leads. */
-const shown = new Set<ClusterCaches>();
+const shown = new LiveSet<ClusterCaches>();
 
 /** Shows backups as metrics, until the returned function is called. */
 export function showBackups(caches: ClusterCaches): () => void {

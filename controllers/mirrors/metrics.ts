@@ -1,6 +1,7 @@
 import { findCondition, type GuestMirror } from "../../crds/index.ts";
 import { gauge } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
+import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 import { lateMs } from "./conditions.ts";
 
@@ -10,7 +11,7 @@ interface Shown {
 }
 
 /** Those of this process while it leads. */
-const shown = new Set<Shown>();
+const shown = new LiveSet<Shown>();
 
 /** Shows mirrors as metrics, until the returned function is called. */
 export function showMirrors(what: Shown): () => void {

@@ -1,8 +1,9 @@
 import { gauge } from "../../kube/index.ts";
+import { LiveSet } from "../../lib/live-set.ts";
 import type { ClusterCaches } from "../runtime/index.ts";
 
 /** Those of this process while it leads. */
-const shown = new Set<ClusterCaches>();
+const shown = new LiveSet<ClusterCaches>();
 
 /** Shows how far policies are as metrics, until the returned function is called. */
 export function showPolicies(caches: ClusterCaches): () => void {
