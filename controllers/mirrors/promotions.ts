@@ -197,6 +197,8 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
 }
 
 function start({ site, record, entry }: Case): Progress {
+  if (record.status?.role !== "Primary")
+    return { entry: failed(entry, "PeerIsUp", "the peer has taken the guest meanwhile") };
   const guest = guestOf(site, record);
   const definition = definitionOrWhy(site, record);
   if (guest?.status?.state === "Running")
