@@ -201,7 +201,13 @@ export class Results {
 
   #volumesOf({ spec, status }: Guest): Volume[] {
     const pool = this.#world.disks.pool(status?.nodeName ?? "");
-    return (spec.volumes ?? []).flatMap(({ name: volume }) => pool.find({ vmid: status?.vmid ?? 0, volume }) ?? []);
+    const source = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" });
+    // A volume that was removed from the source before the clone was filled stays empty.
+    const wasRemoved = ({ id, content }: Volume) =>
+      content === undefined && source?.spec.volumes?.every(({ name }) => name !== id.volume) === true;
+    return (spec.volumes ?? [])
+      .flatMap(({ name: volume }) => pool.find({ vmid: status?.vmid ?? 0, volume }) ?? [])
+      .filter((volume) => !wasRemoved(volume));
   }
 
   /** The volumes of a backup, the first one first. */
