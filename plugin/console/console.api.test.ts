@@ -263,6 +263,21 @@ describe("consoles through the API server", { skip }, () => {
     await noSessions();
   });
 
+  it("vnc fails for a stopped machine, and waits for the screen of one that runs", async () => {
+    await setStatus({ state: "Stopped" });
+    const { exitCode, stderr } = await startPlugin(carla, "vnc", "web1").ended;
+    assert.notEqual(exitCode, 0);
+    assert.match(stderr, /is not running/);
+    await setStatus({ state: "Running" });
+    {
+      using plugin = startPlugin(carla, "vnc", "web1");
+      await plugin.untilPrinted("stderr", /waiting: .*has no screen yet/);
+      await listen({ path: `${folderOn("n2")}/vnc.sock` }, (s) => s.resume().write("RFB 003.008\n"));
+      await plugin.untilPrinted("stdout", /vnc:\/\//);
+    }
+    await noSessions();
+  });
+
   it("uploads without the console right, goes on after a node that fails, and sends again only to that", async () => {
     const file = hosts.n1.path("/Debian_13.qcow2");
     const content = randomBytes(6_000_001);

@@ -5,7 +5,7 @@ import { notFound } from "../shared/failures.ts";
 import { openWithReplay, type Place } from "./session.ts";
 
 const AGAIN_MS = 1_000;
-/** While another user has the console, each attempt costs a whole session. */
+/** When an agent refuses, each attempt costs a whole session. */
 const REFUSED_AGAIN_MS = 3_000;
 
 export interface GuestSession {
@@ -20,20 +20,46 @@ export async function openGuest(
   place: Place,
   { name, ...request }: GuestSession,
 ): Promise<{ tunnel: Duplex; replayed: Buffer; node: string }> {
-  const { client, namespace, signal } = place;
+  const node = await nodeOf(place, { name, ...request });
+  return { ...(await openWithReplay(place, { ...request, targetName: name, nodeName: node })), node };
+}
+
+/** Like `openGuest`, but it waits while a guest that is not stopped has no screen yet. @param tell gets each reason once */
+export async function openScreen(
+  place: Place,
+  name: string,
+  tell: (line: string) => void,
+): Promise<{ tunnel: Duplex; node: string }> {
+  let told = "";
+  for (;;) {
+    const node = await nodeOf(place, { name, type: "VNC" });
+    try {
+      return { ...(await openWithReplay(place, { type: "VNC", targetName: name, nodeName: node })), node };
+    } catch (error) {
+      const { reason, message } = classify(error);
+      if (reason !== "NotStarted") throw error;
+      if (message !== told) tell(`waiting: ${message}`);
+      told = message;
+    }
+    await place.clock.sleep(REFUSED_AGAIN_MS, place.signal);
+  }
+}
+
+/** @throws QuorateError if the Guest shows that it cannot have such a session */
+async function nodeOf({ client, namespace, signal }: Place, { name, type }: GuestSession): Promise<string> {
   const guest = await client.get(GUESTS, { namespace, name }, { signal });
   if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
   if (guest.spec.service !== undefined)
     throw new QuorateError("NotSupported", `guest "${name}" has no console; only machines and containers have one`);
-  if (request.type === "Exec" && guest.spec.container === undefined)
+  if (type === "Exec" && guest.spec.container === undefined)
     throw new QuorateError("NotSupported", `guest "${name}" is not a container; use its console, or SSH`);
   const { nodeName: node, state = "Unknown" } = guest.status ?? {};
-  if (node === undefined || (request.type !== "Log" && ["Stopped", "Unknown"].includes(state)))
+  if (node === undefined || (type !== "Log" && ["Stopped", "Unknown"].includes(state)))
     throw new QuorateError(
       "NotStarted",
       `guest "${name}" is not running (its state is ${state}); see: kubectl quorate why ${name} -n ${namespace}`,
     );
-  return { ...(await openWithReplay(place, { ...request, targetName: name, nodeName: node })), node };
+  return node;
 }
 
 /**

@@ -3,22 +3,24 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { harmless } from "../shared/harmless.ts";
-import { openGuest } from "./guest.ts";
+import { openScreen } from "./guest.ts";
 import type { Place } from "./session.ts";
 
 /** Serves the screen of a guest on a loopback port, until the process ends. Each viewer gets a session on the guest's present node. */
 export async function serveScreen(place: Place, name: string, port: number): Promise<void> {
-  const open = () => openGuest(place, { name, type: "VNC" });
+  const tell = (line: string) => process.stderr.write(`[${harmless(line)}]\n`);
   // A missing right or screen is told now, not when a viewer fails.
-  (await open()).tunnel.destroy();
+  (await openScreen(place, name, tell)).tunnel.destroy();
   const show = async (viewer: Socket) => {
-    viewer.on("error", () => {});
+    const left = new AbortController();
+    viewer.on("error", () => {}).once("close", () => left.abort());
+    const signal = AbortSignal.any([place.signal, left.signal]);
     try {
-      const { tunnel, node } = await open();
-      process.stderr.write(`[a viewer is connected to ${name} on ${node}]\n`);
+      const { tunnel, node } = await openScreen({ ...place, signal }, name, tell);
+      tell(`a viewer is connected to ${name} on ${node}`);
       await pipeline(viewer, tunnel, viewer).catch(() => {});
     } catch (error) {
-      process.stderr.write(`[${harmless(classify(error).message)}]\n`);
+      if (!signal.aborted) tell(classify(error).message);
       viewer.destroy();
     }
   };

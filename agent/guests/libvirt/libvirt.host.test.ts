@@ -11,6 +11,7 @@ import { activateVolumes, Guests, guestDefinition, IMAGES, MachineSupport } from
 import { killedAsHung } from "../testing/hung.ts";
 import { withPlayedSystemd } from "../testing/index.ts";
 import { printingSector } from "../testing/machines.ts";
+import { Domain } from "./libvirtd.ts";
 import { SET_UP_LIBVIRT } from "./testing/index.ts";
 
 const NAME = "quorate-lab.web1";
@@ -155,6 +156,21 @@ describe("a domain", { skip }, () => {
     await n1.guests.stop(definition(), { timeoutSeconds: 0 });
     assert.deepEqual([await stateOn(n1), await n1.guests.remaining()], [{ state: "Stopped" }, []]);
     assert.equal(await n1.virsh("list --all --name"), "");
+  });
+
+  test("has no screen yet while it starts, and that may be retried", async (t) => {
+    const { create } = Domain.prototype;
+    let refusal;
+    t.mock.method(Domain.prototype, "create", async function (...args) {
+      refusal = await n1.guests
+        .console(definition())
+        .connect(definition(), "VNC")
+        .catch((error) => error);
+      return create.apply(this, args);
+    });
+    await start();
+    assert.equal(refusal.reason, "NotStarted", refusal.message);
+    (await n1.guests.console(definition()).connect(definition(), "VNC")).destroy();
   });
 
   test("is started by nobody else: not by autostart, not from a managed save, not from its XML", async () => {

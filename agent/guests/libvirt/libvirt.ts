@@ -170,6 +170,9 @@ export class LibvirtDriver extends MachineLifecycle<DomainSpec, DomainMonitors> 
   async #screen(key: GuestKey): ReturnType<ConsoleAccess["connect"]> {
     if (await this.isGone(key))
       throw new QuorateError("NotStarted", `guest "${key.name}" does not run; start it first`);
+    // Until the start has ended, libvirt may not know the domain, or QEMU has not opened the screen.
+    if ((await this.host.readFile(permitOf(key))) !== undefined)
+      throw new QuorateError("NotStarted", `guest "${key.name}" is starting, and has no screen yet`);
     const socket = await connectNoFollow(this.host.path(await this.monitors.with(key, folderOf)), "vnc.sock");
     if (socket !== undefined) return socket;
     throw new QuorateError("NotSupported", `guest "${key.name}" has no screen; add a <video> to its XML`);
