@@ -142,7 +142,7 @@ describe("the forms of the page in Chromium", { skip }, () => {
     await open("images");
     await form.open("Add from URL");
     const debian = { URL: "https://images.example/Debian_13.qcow2?v=1", Checksum: "abc" };
-    await assert.rejects(form.review(debian), /^Error: GuestImage "debian-13" is invalid: .*not a digest/);
+    await assert.rejects(form.review(debian), /^Error: GuestImage "debian-13" is invalid: "Checksum": .*not a digest/);
     await save({ Checksum: ZEROS });
     await form.open("Add from URL");
     await save({ URL: "https://images.example/root.tar.xz", Checksum: "https://images.example/SUMS", Name: "alpine" });
@@ -425,6 +425,7 @@ describe("the forms of the page in Chromium", { skip }, () => {
 
   it("refuses a schedule or a time zone with which the same retention keeps less", async () => {
     await patch(BACKUP_POLICIES, "web1", { spec: { schedule: "02:00", retention: { last: 30, yearly: 2 } } });
+    await sees("keeps 30 latest, 2 yearly", ".settings");
     await edit("web1", "Backup schedule");
     await assert.rejects(form.review({ Schedule: "hourly" }), /"Latest" covers a shorter time, which deletes older/);
     await assert.rejects(form.review({ Daily: "30", "Time zone": "UTC" }), /Another time zone can delete backups/);

@@ -44,6 +44,7 @@ export const download: Form = {
         required: true,
         wide: true,
         hint: "The file's SHA-256 or SHA-512, or the URL of a checksum file such as SHA256SUMS",
+        specFields: ["digest", "checksumURL"],
       }),
       NAME,
     ],

@@ -37,6 +37,8 @@ export interface Field {
   readonly choices?: readonly Choice[];
   /** The flag of the command line by which shared messages call it. */
   readonly flag?: string;
+  /** The fields of a spec by which the API server calls it [its name]. */
+  readonly specFields?: readonly string[];
   /** Of a column: it is read-only in the rows that exist. */
   readonly fixed?: boolean;
   /** Of a column: new rows get this prefix and a free number. */

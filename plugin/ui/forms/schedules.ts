@@ -118,7 +118,9 @@ function selecting(policies: readonly Scheduled[], guest: Guest): Scheduled[] {
 
 function describe({ metadata, spec }: Scheduled): string {
   const counts = new Map(Object.entries(spec.retention ?? {}));
-  const kept = Object.keys(RULES).flatMap((rule) => (counts.get(rule) ? `${counts.get(rule)} ${rule}` : []));
+  const kept = Object.entries(RULES).flatMap(([rule, label]) =>
+    counts.get(rule) ? `${counts.get(rule)} ${label.toLowerCase()}` : [],
+  );
   const where = "storeName" in spec ? ` to ${spec.storeName}` : "";
   return joined(
     [

@@ -99,6 +99,10 @@ class Dialog {
       .replace(/^(?:create|replace) \w+ \S+: (\w+)\S* (".*?" is invalid): /, "$1 $2: ")
       .replace(/\[(.*), <nil>: .* some validation rules were not checked .*\]/, "$1")
       .replaceAll(/Invalid value: "(?:string|object|array|integer)": /g, "")
+      .replaceAll(/\bspec\.(\w+): /g, (text, key: string) => {
+        const field = this.#form?.fields.find(({ name, specFields = [name] }) => specFields.includes(key));
+        return field === undefined ? text : `"${field.label}": `;
+      })
       .replaceAll(/--([a-z-]+)(?: (\d\w*))?/g, (text, flag: string, value?: string) => {
         const label = labelOf(flag);
         return label === undefined ? text : `"${label}${value === undefined ? "" : `: ${value}`}"`;

@@ -65,7 +65,7 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
     await setStatus(admin, namespace, {
       kind: "Guest",
       metadata: { name: "web1" },
-      status: { nodeName, lastNodeName: "n2" },
+      status: { nodeName, lastNodeName: nodeName },
     });
     guest = await admin.get(GUESTS, { namespace, name: "web1" });
   };
@@ -144,6 +144,14 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
     await putAll(admin, namespace, labDrafts(agoOf(Date.now())));
     for (const name of ["n1", "n2", "n3"])
       await setStatus(admin, namespace, { kind: "ClusterNode", metadata: { name }, status: hostReport(3, 0.5) });
+    await putAll(admin, namespace, [
+      {
+        kind: "Migration",
+        metadata: { name: "web1-1" },
+        spec: { guestName: "web1", targetNodeName: "n1" },
+        status: { state: "Succeeded", sourceNodeName: "n2" },
+      },
+    ]);
     await moveTo("n1");
     const relay = await startRelay(0, OWN_ADDRESS);
     undo.defer(() => relay.close());
@@ -177,6 +185,7 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
       async () => (await page.locator(".plot path").first().getAttribute("d")).length < hour.length * 0.9,
       120,
     );
+    await sees(/keeps its quorum.*web1/s, ".columns");
     await shoot("host-load");
     await page.locator("button", { hasText: "Last hour" }).click();
     assert.equal((await admin.list(CONSOLE_SESSIONS, { namespace })).items.length, 1);
@@ -187,6 +196,10 @@ describe("load, pools and consoles in Chromium", { skip }, () => {
     await sees("n1", ".plot .move");
     await sees(/ on n1$/, ".moment");
     await shoot("guest-load");
+    await page.setViewportSize({ width: 400, height: 800 });
+    const tops = await page.locator("main .tabs a").evaluateAll((tabs) => tabs.map((tab) => tab.offsetTop));
+    assert.equal(new Set(tops).size, 1, "the tabs are on one line");
+    await page.setViewportSize({ width: 1280, height: 800 });
     await page
       .locator(".plot")
       .first()

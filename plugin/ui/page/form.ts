@@ -5,7 +5,7 @@ import type { FormLink, FromForm, Review, Sheet, ToForm, Values } from "../forms
 import { showDialog, toast } from "./dialog.ts";
 import { fieldsOf, initialValues, type OnChange } from "./fields.ts";
 import { openSocket } from "./link.ts";
-import { type Content, copyButton, el } from "./parts.ts";
+import { type Content, copyButton, el, yamlLines } from "./parts.ts";
 
 interface State {
   readonly sheet?: Sheet;
@@ -104,7 +104,11 @@ function reviewOf({ changes, notes, warnings, yaml }: Review): Content {
         changes.map((change) => el("li", change)),
       ),
     notes.map((note) => el("p", note)),
-    el("div.manifest", el("header", el("h3", "YAML for Git"), copyButton(yaml, "Copy the YAML")), el("pre", yaml)),
+    el(
+      "div.manifest",
+      el("header", el("h3", "YAML for Git"), copyButton(yaml, "Copy the YAML")),
+      el("pre", yamlLines(yaml)),
+    ),
   );
 }
 

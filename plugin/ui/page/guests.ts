@@ -6,7 +6,7 @@ import { actionButton, actionButtons } from "./dialog.ts";
 import { formButton } from "./form.ts";
 import { eventTable, guestTable, placeOf, problemCard, transferTable } from "./lists.ts";
 import { Load } from "./load.ts";
-import { age, badge, type Content, card, el, facts, heading, hostLink, link, note, table } from "./parts.ts";
+import { age, badge, type Content, card, el, facts, heading, hostLink, link, note, table, yamlLines } from "./parts.ts";
 import { settings } from "./settings.ts";
 
 const FILTERS: Readonly<Record<string, (guest: GuestRow) => boolean>> = {
@@ -110,7 +110,7 @@ function tabOf(view: GuestView, tab: string): Content {
     return h(Console, { key: tab, guest: name, node, type: tab === "screen" ? "VNC" : "Serial" });
   if (tab === "settings") return settings(view.settings);
   if (tab === "events") return el("div.card", eventTable(view.events));
-  if (tab === "yaml") return el("pre.card", { tabIndex: 0 }, view.yaml);
+  if (tab === "yaml") return el("pre.card", { tabIndex: 0 }, yamlLines(view.yaml));
   const { problems, reasons, verdicts, transfers, copies, mirrors, backups, snapshots, recoveryPoints } = view;
   const hosts = table(
     ["Host", "Its data", "Verdict"],

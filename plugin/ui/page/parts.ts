@@ -34,6 +34,14 @@ export function note(text: Content): VNode {
   return el("p.note", text);
 }
 
+/** The content of a `pre`. A line that wraps continues two columns right of its key. */
+export function yamlLines(yaml: string): Content {
+  return yaml.split("\n").map((line, index) => {
+    const style = { "--hang": `${Math.min(line.search(/[^ -]|$/), 16) + 2}ch` };
+    return [index > 0 && "\n", line && el("span", { style }, line)];
+  });
+}
+
 export function heading(title: string, beside?: Content, actions?: Content): VNode {
   return el("header.heading", el("div.title", el("h1", title), beside), actions);
 }
