@@ -123,10 +123,17 @@ interface Replaced {
 
 function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: HostParts, onEvent: () => void) {
   const { host, node, accelerator, storageDrivers, guestDrivers } = options;
+  const locks = new GuestLocks(options.clock);
   const storages = new Storages({
     host,
     node,
     cluster: () => caches.cluster(),
+    interruptReaders: async (vmid) => {
+      const name = caches.guests().find(({ status }) => status?.vmid === vmid)?.metadata.name ?? "";
+      return locks.isHeld(name, "BackupUpload")
+        ? locks.acquire(name, { operation: "Rewind", timeoutMs: 60_000 })
+        : undefined;
+    },
     ...(storageDrivers && { drivers: storageDrivers }),
   });
   const machines = new MachineSupport({ host, accelerator });
@@ -143,7 +150,7 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
     onEvent,
     ...(guestDrivers && { drivers: guestDrivers }),
   });
-  return { storages, machines, media, drivers, images };
+  return { storages, machines, media, drivers, images, locks };
 }
 
 /** What runs on the host, and what its disks hold. */
@@ -152,12 +159,11 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const { caches, events } = parts;
   const machineEvents = new EventEmitter();
   const made = driverParts(options, parts, () => machineEvents.emit("change"));
-  const { storages, drivers } = made;
+  const { storages, drivers, locks } = made;
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const health = new GuestHealth({ namespace, clock, log, drivers, memory, isKeptRunning });
-  const locks = new GuestLocks(clock);
   const inventory = new Inventory({
     ...options,
     locks,
@@ -188,7 +194,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   machineEvents.on("change", () => void guests.look().catch(() => {}));
   const history = new NodeHistory(options);
   const consoles = nodeConsoles(options, { ...made, caches, history, inventory });
-  return { ...made, consoles, history, load, memory, health, guests, inventory, marks, locks };
+  return { ...made, consoles, history, load, memory, health, guests, inventory, marks };
 }
 
 /** What all operations on guests share. */

@@ -18,7 +18,7 @@ import {
   volumeBytes,
 } from "../../crds/index.ts";
 import { type KubeObject, rfc3339 } from "../../kube/index.ts";
-import { QuorateError } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
 import { guestDefinition, vmidOf } from "../guests/index.ts";
 import { patchStatus } from "../runtime/index.ts";
 import { requireNoRestore } from "../snapshots/index.ts";
@@ -82,9 +82,17 @@ async function lockSettled(parts: BackupParts, backup: Backup, signal: AbortSign
 
 /** @returns the next status */
 export async function upload(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
+  const { metadata, spec } = backup;
+  using lock = await parts.locks.acquire(spec.guestName, { operation: "BackupUpload", name: metadata.name }, signal);
+  return await send(parts, backup, lock.signal).catch((error: unknown) => {
+    if (signal.aborted || !lock.signal.aborted) throw error;
+    throw new QuorateError("Locked", `${classify(lock.signal.reason).message}; it is retried`);
+  });
+}
+
+async function send(parts: BackupParts, backup: Backup, signal: AbortSignal): Promise<object> {
   const { namespace, clock } = parts;
   const { metadata, spec, status } = backup;
-  using _lock = await parts.locks.acquire(spec.guestName, { operation: "BackupUpload", name: metadata.name }, signal);
   const guest = await guestOf(parts, backup);
   const volumes = volumeRefs(guest);
   const timeMs = status?.dataTime === undefined ? clock.wallMs() : Date.parse(status.dataTime);

@@ -5,11 +5,13 @@ import { type StorageChange, withChanges } from "./changes.ts";
 import type { StorageDriver, VolumeState } from "./driver.ts";
 import type { GuestVolume, VolumeRef } from "./names.ts";
 import { type OpenStorage, STORAGE_DRIVERS } from "./registry.ts";
+import { type InterruptReaders, withRewind } from "./rewind.ts";
 
 export interface StoragesOptions {
   readonly host: Host;
   readonly node: string;
   readonly cluster: () => Cluster | undefined;
+  readonly interruptReaders?: InterruptReaders;
   /** In place of those that this version has. */
   readonly drivers?: Readonly<Record<string, OpenStorage>>;
 }
@@ -28,9 +30,11 @@ export class Storages {
     const storage = cluster?.spec.storages?.find((each) => each.name === name);
     if (storage === undefined || (storage.nodeNames !== undefined && !storage.nodeNames.includes(this.#options.node)))
       return undefined;
-    const { host, drivers = STORAGE_DRIVERS } = this.#options;
+    const { host, drivers = STORAGE_DRIVERS, interruptReaders } = this.#options;
     const driver = named(drivers, storage.type)?.(host, storage);
-    return driver && this.#listener ? withChanges(driver, this.#listener) : driver;
+    if (driver === undefined || (this.#listener ?? interruptReaders) === undefined) return driver;
+    const watched = withChanges(driver, this.#listener ?? (() => {}));
+    return interruptReaders ? withRewind(watched, interruptReaders) : watched;
   }
 
   /** Tells the one listener of all changes that are made through the drivers that `of` returns from now on. */

@@ -373,4 +373,29 @@ describe("the page and the dashboard on a lab", { skip: whyNoLab() ?? false }, (
     await sees(/^Backups.*vault.*Completed.*by policy setup/, ".kept", BOOT_MS);
     assert.deepEqual(faults, []);
   });
+
+  it("replicates back after a live migration, while a backup reads the disk that was left on userland ZFS", async () => {
+    const status = async (kind, name) => JSON.parse(await installed.kubectl(["get", kind, name, "-o", "json"])).status;
+    const source = (await status("guest", "debian")).nodeName;
+    const targetNodeName = source === "n3" ? "n2" : "n3";
+    const job = `debian.${targetNodeName}`;
+    await installed.apply(
+      {
+        kind: "ReplicationJob",
+        metadata: { name: job },
+        spec: { guestName: "debian", targetNodeName, intervalSeconds: 10 },
+      },
+      {
+        kind: "Backup",
+        metadata: { name: "slow" },
+        spec: { guestName: "debian", storeName: "vault", bandwidth: "200k" },
+      },
+    );
+    await until("the upload", async () => (await status("backup", "slow"))?.phase === "Running", BOOT_MS);
+    await installed.plugin("migrate", "debian", targetNodeName, "--live", "--wait");
+    const movedMs = Date.now();
+    const isCopied = async () => Date.parse((await status("replicationjob", job)).lastSyncTime) > movedMs;
+    await until("a copy on the former host", isCopied, 180_000);
+    assert.equal((await status("backup", "slow")).phase, "Running");
+  });
 });

@@ -16,6 +16,7 @@ export const OPERATIONS = {
   MigrationCutover: "migration",
   Promotion: "change of its mirror role",
   Removal: "removal of replication job",
+  Rewind: "rollback of its disks",
 } as const;
 
 /** States that hold a guest like an operation. They follow from objects and journals, so they survive a restart. */
@@ -50,7 +51,7 @@ const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
   Mirror: { Waits: ["Mirror", "Removal"], Aborts: EXCLUSIVE },
   Snapshot: { Waits: ["Snapshot", "MigrationMemory", "Removal", ...EXCLUSIVE] },
   Backup: { Waits: ["Backup", "MigrationMemory", "Removal", ...EXCLUSIVE] },
-  BackupUpload: {},
+  BackupUpload: { Aborts: ["Rewind"] },
   RestoreDownload: { Waits: ["RestoreDownload"], Aborts: ["Start", ...MIGRATION, "Promotion"] },
   Restore: { Waits: [...READERS, ...MIGRATION, "Restore", "Promotion", "Removal"], Refused: ["Start", "Lineage"] },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal"], Aborts: ["Promotion"] },
@@ -62,6 +63,7 @@ const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
   MigrationCutover: { Waits: [...READERS, "Promotion"], Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"] },
   Promotion: { Waits: [...READERS, ...MIGRATION, "Promotion", "Removal"], Refused: ["Start", "Lineage", ...RESTORES] },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
+  Rewind: { Waits: ["BackupUpload"] },
   Arrival: { Waits: [...READERS, ...MIGRATION, "Removal"], Refused: ["Start", ...RESTORES] },
   Departure: { Waits: ["Mirror", "Backup"], Refused: ["Snapshot", ...RESTORES, "Removal"] },
   Handover: { Refused: RESTORES },

@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
 import type { StreamOf } from "../replication-storage.ts";
+import { Storages } from "../storages.ts";
 import { type StorageHost, startZfsFuseHost, zfsFuseMissing } from "../testing/index.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { requireStreamOf, STREAM_HEAD_BYTES } from "./zfs-stream.ts";
@@ -295,4 +296,35 @@ test("a disk on a file system that became read-only keeps its guest from startin
   await local.activate(root);
   await sh("mount -o remount,ro /run/local");
   await assert.rejects(local.activate(root), { reason: "NotWritable" });
+});
+
+test("a volume is rolled back while its snapshot is read, once the reader is interrupted", { skip }, async () => {
+  const [id, job] = [{ vmid: 177, volume: "root" }, "177-2"];
+  await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u1" });
+  for (const day of ["01", "02"]) await replication().snapshot([id], `quorate-177-2-202601${day}T000000Z`, job);
+  const [base] = (await storage.inspect([id]))[0].versions;
+  const path = await storage.snapshots.open(id, base.name, "backup");
+  const reader = zfs.host.spawn("sh", ["-c", `exec 3<${path}; echo open; read line`], {
+    stdio: ["pipe", "pipe", "ignore"],
+  });
+  await once(reader.stdout, "data");
+  let isReader = false;
+  const interruptReaders = async () => {
+    if (!isReader) return undefined;
+    reader.stdin.end();
+    await once(reader, "close");
+    await storage.snapshots.close(id, "backup");
+    return { [Symbol.dispose]: () => {} };
+  };
+  const cluster = () => ({ spec: { storages: [{ name: "tank", type: "ZFS", dataset: "tank/guests" }] } });
+  const driver = new Storages({ host: zfs.host, node: "n1", cluster, interruptReaders }).of("tank");
+  const branchOff = () => driver.replication.branchOff(id, job, base, Date.now(), true);
+  await assert.rejects(branchOff(), { reason: "Locked" });
+  isReader = true;
+  assert.match(await branchOff(), /kept-vm-177-root/);
+  assert.deepEqual(
+    (await storage.inspect([id]))[0].versions.map(({ name }) => name),
+    [base.name],
+  );
+  assert.equal(await storage.snapshots.open(id, base.name, "backup"), path);
 });

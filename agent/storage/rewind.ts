@@ -1,0 +1,31 @@
+/** Userland ZFS unmounts the clones of a dataset to rename it. That fails while a backup reads one of them. */
+import { classify } from "../../lib/errors.ts";
+import type { StorageDriver } from "./driver.ts";
+import type { VolumeId } from "./names.ts";
+
+/** Interrupts the readers of a guest's snapshots, until the result is disposed. Undefined if there are none. */
+export type InterruptReaders = (vmid: number) => Promise<Disposable | undefined>;
+
+/** The driver, whose changes that rename a volume are repeated without its readers if it was busy. @param driver a plain object */
+export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): StorageDriver {
+  const repeated =
+    <A extends unknown[], R>(change: (id: VolumeId, ...args: A) => Promise<R>) =>
+    (id: VolumeId, ...args: A): Promise<R> =>
+      change(id, ...args).catch(async (error: unknown) => {
+        using interrupted = classify(error).reason === "Locked" ? await interrupt(id.vmid) : undefined;
+        if (interrupted === undefined) throw error;
+        return await change(id, ...args);
+      });
+  const { replication, branches } = driver;
+  return {
+    ...driver,
+    ...(replication && {
+      replication: {
+        ...replication,
+        branchOff: repeated(replication.branchOff),
+        setAside: repeated(replication.setAside),
+      },
+    }),
+    ...(branches && { branches: { ...branches, replace: repeated(branches.replace) } }),
+  };
+}
