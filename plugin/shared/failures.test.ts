@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { NotFoundError } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { failureOf, notFound, usageError } from "./failures.ts";
 
 describe("errors", () => {
@@ -13,4 +14,7 @@ describe("errors", () => {
     const missing = new NotFoundError("KindNotServed", 404, "list clusters in lab: not found");
     assert.match(failureOf(missing).text, /Quorate is not installed in this Kubernetes cluster/);
   });
+
+  it("do not advise repeating an operation that continues after a timeout", () =>
+    assert.equal(failureOf(new QuorateError("NotInTime", "It continues")).text, "error: It continues"));
 });

@@ -46,6 +46,8 @@ function adviceFor(error: QuorateError): string {
     return 'You need the role "quorate-view" to read, "quorate-operator" for the daily work, and "quorate-admin" for the rest: kubectl create rolebinding NAME -n NAMESPACE --clusterrole=ROLE --user=YOU';
   if (error instanceof UnreachableError && error.status === 0)
     return "The API server does not answer: check --kubeconfig, --context and the network. Guests keep running without it.";
+  // Its message says whether the operation continues.
+  if (error.reason === "NotInTime") return "";
   return CLASS_ADVICE[error.class] ?? "";
 }
 
