@@ -40,8 +40,9 @@ export function addStarting(top: Command): void {
       .command(name)
       .description(description)
       .argument("[guests...]", "names of the guests", objectNames)
+      .addHelpText("after", "\n-l and --all select HAResources, and the other Guests that have a runStrategy.")
       .addHelpText("after", examples(`${name} web1 --wait`, `${name} -l tier=web`));
-    addSelection(command, "HAResources, and other Guests with a runStrategy,");
+    addSelection(command, "guests");
     addWaitFlags(command, "OnRequest", action === "Stop" ? "each is stopped" : "each runs").action(
       withConnection(async (at, names: readonly string[], flags: SelectionFlags & WaitFlags) => {
         const { client, namespace } = at;
