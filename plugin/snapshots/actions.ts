@@ -67,9 +67,9 @@ export async function createSnapshot(
   });
 }
 
-export async function deleteSnapshot(at: Connection, given: string, flags: WaitFlags): Promise<string> {
+export async function deleteSnapshot(at: Connection, given: readonly string[], flags: WaitFlags): Promise<string> {
   const { client, namespace } = at;
-  const { metadata, spec, status } = await findSnapshot(at, given);
+  const { metadata, spec, status } = await findSnapshot(at, ...given);
   const { name } = metadata;
   const guest = await client.get(GUESTS, { namespace, name: spec.guestName });
   await client.delete(GUEST_SNAPSHOTS, metadata, { uid: metadata.uid ?? "" });
@@ -88,19 +88,22 @@ export async function deleteSnapshot(at: Connection, given: string, flags: WaitF
 
 export async function restoreSnapshot(
   at: Connection,
-  given: string,
+  given: readonly string[],
   { disksOnly, ...flags }: WaitFlags & { disksOnly: boolean },
 ): Promise<string> {
   const { client, namespace } = at;
-  const snapshot = await findSnapshot(at, given);
+  const snapshot = await findSnapshot(at, ...given);
   const { name } = snapshot.metadata;
   const { guestName, restoreRequest = 0 } = snapshot.spec;
   const guest = await read(at, GUESTS, guestName);
-  if (guest.status?.state !== "Stopped" && guest.status?.state !== "Failed")
-    throw new QuorateError(
-      "NotStopped",
+  if (guest.status?.state !== "Stopped" && guest.status?.state !== "Failed") {
+    const obstacles = [
+      guest.status?.lockHolder?.message,
+      snapshot.status?.snapshotName === undefined && `${name} has not been taken yet`,
       `${guestName} is not stopped; first: kubectl quorate stop ${guestName} -n ${namespace}`,
-    );
+    ];
+    throw new QuorateError("NotStopped", obstacles.filter(Boolean).join("\n"));
+  }
   const definition = disksOnly ? undefined : definitionOf(snapshot);
   if (!flags.wait && definition !== undefined)
     throw usageError("the definition is restored after the disks, so --no-wait needs --disks-only");

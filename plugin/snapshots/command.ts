@@ -8,6 +8,7 @@ import { type Connection, objectName } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import type { Style } from "../shared/palette.ts";
+import { objectNames } from "../shared/selection.ts";
 import { table } from "../shared/table.ts";
 import { addWaitFlags } from "../shared/waiting.ts";
 import { clone, createSnapshot, deleteSnapshot, restoreSnapshot, runDrill } from "./actions.ts";
@@ -46,8 +47,9 @@ export function addSnapshots(top: Command): void {
     snapshot
       .command("restore")
       .description("restore a stopped guest from a snapshot; its current disks and all snapshots are kept")
-      .addHelpText("after", examples("snapshot restore web1.before-upgrade"))
-      .argument("<name>", "name of the GuestSnapshot, or GUEST.NAME", objectName)
+      .addHelpText("after", examples("snapshot restore web1 before-upgrade"))
+      .usage("[options] [guest] <name>")
+      .argument("<name...>", "name of one GuestSnapshot, GUEST NAME, or GUEST.NAME", objectNames)
       .option("--disks-only", "leave the guest's definition as it is", false),
     "ByDefault",
     "it is restored",
@@ -56,8 +58,9 @@ export function addSnapshots(top: Command): void {
     snapshot
       .command("delete")
       .description("destroy a snapshot, also on the copies")
-      .addHelpText("after", examples("snapshot delete web1.before-upgrade"))
-      .argument("<name>", "name of the GuestSnapshot, or GUEST.NAME", objectName),
+      .addHelpText("after", examples("snapshot delete web1 before-upgrade"))
+      .usage("[options] [guest] <name>")
+      .argument("<name...>", "name of one GuestSnapshot, GUEST NAME, or GUEST.NAME", objectNames),
     "ByDefault",
     "it is destroyed",
   ).action(printing(deleteSnapshot));

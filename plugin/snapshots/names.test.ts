@@ -23,3 +23,11 @@ test("GUEST.NAME finds either form, and a plain name never finds another guest's
   await assert.rejects(findSnapshot(both, "web2.b"), { reason: "GuestSnapshotNotFound" });
   await assert.rejects(findSnapshot(having({ "web2.a": "web2" }), "a"), { reason: "Usage" });
 });
+
+test("GUEST NAME finds only a snapshot of that guest", async () => {
+  const place = having({ a: "web1", "web2.a": "web2", "web1.b": "web2" });
+  assert.equal((await findSnapshot(place, "web1", "a")).metadata.name, "a");
+  for (const name of ["a", "web2.a"]) assert.equal((await findSnapshot(place, "web2", name)).metadata.name, "web2.a");
+  await assert.rejects(findSnapshot(place, "web1", "b"), { reason: "GuestSnapshotNotFound" });
+  await assert.rejects(findSnapshot(place, "web1", "a", "b"), { reason: "Usage" });
+});

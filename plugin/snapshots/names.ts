@@ -22,9 +22,17 @@ export async function nameForNew({ client, namespace }: Place, guest: string, na
   throw new QuorateError("NameTaken", message);
 }
 
-/** It never guesses, because the snapshot may be restored or destroyed. @throws QuorateError Usage, GuestSnapshotNotFound */
-export async function findSnapshot({ client, namespace }: Place, name: string): Promise<GuestSnapshot> {
-  const { items } = await client.list(GUEST_SNAPSHOTS, { namespace });
+/**
+ * It never guesses, because the snapshot may be restored or destroyed.
+ * @param words `NAME`, `GUEST.NAME`, or `GUEST` and `NAME`
+ * @throws QuorateError Usage, GuestSnapshotNotFound
+ */
+export async function findSnapshot({ client, namespace }: Place, ...words: readonly string[]): Promise<GuestSnapshot> {
+  if (words.length > 2) throw usageError("name one snapshot: NAME, GUEST.NAME or GUEST NAME");
+  const [first = "", second] = words;
+  const name = second === undefined ? first : qualify(first, second);
+  const all = await client.list(GUEST_SNAPSHOTS, { namespace });
+  const items = all.items.filter(({ spec }) => second === undefined || spec.guestName === first);
   const exact = items.find(({ metadata }) => metadata.name === name);
   const found = exact ?? items.find((each) => qualifiedName(each) === name);
   const others = items.filter((each) => each !== found && isCalled(each, name));
