@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { POLICY_LABEL } from "../../../crds/index.ts";
 import { linesOf } from "./changes.ts";
 import { Input } from "./input.ts";
 import { replication } from "./replication.ts";
@@ -35,3 +36,28 @@ for (const kind of Object.keys(SPECS))
       `${kind} a, intervalSeconds: (none) → 5`,
     ]);
   });
+
+test("a policy's job is shown and edited separately only if its timing differs", async () => {
+  const object = (kind, name, spec) => ({
+    kind,
+    metadata: { name, labels: { [POLICY_LABEL]: "gold" } },
+    spec: { ...SPECS[kind], schedule: "*/15", ...spec },
+  });
+  const safeguards = [object("ReplicationPolicy", "gold", { targets: { count: 2 } })];
+  const jobs = [
+    object("ReplicationJob", "web.n2", { intervalSeconds: 5 }),
+    object("ReplicationJob", "web.n3", { targetNodeName: "n3" }),
+  ];
+  const summary = replication.summary({ ...guest, spec: { volumes: [{}] } }, { cluster: { jobs }, safeguards });
+  assert.equal(summary, "2 copies at */15, by policy gold\nTo n2 every 5s");
+  const items = { Cluster: [{ metadata: {} }], ReplicationJob: jobs, ReplicationPolicy: safeguards };
+  const client = {
+    get: async (type) => (type.kind === "Guest" ? guest : undefined),
+    list: async (type) => ({ items: items[type.kind] ?? [] }),
+  };
+  const { fields, plan } = await replication.open({ client, namespace: "lab", subject: "web" });
+  const values = Object.fromEntries(fields.map(({ name, value }) => [name, value]));
+  assert.deepEqual([values["interval/web.n2"], "interval/web.n3" in values], ["5", false]);
+  const { changes } = await plan(new Input(fields, { ...values, "interval/web.n2": "" }));
+  assert.deepEqual(changes.flatMap(linesOf), ["ReplicationJob web.n2, intervalSeconds: 5 → (none)"]);
+});

@@ -37,7 +37,7 @@ export const replication: GuestForm = {
           ]
         : []),
       ...jobsOf(guest, cluster.jobs)
-        .filter(isManual)
+        .filter((job) => hasOwnTiming(job, policy))
         .map(({ spec }) => `To ${spec.targetNodeName} ${when(spec)}`),
     ];
     return lines.join("\n") || "No copies";
@@ -54,6 +54,7 @@ export const replication: GuestForm = {
     const isShared = policy !== undefined && !isOwn(policy, guest);
     const jobs = jobsOf(guest, allJobs);
     const manual = jobs.filter(isManual);
+    const separate = jobs.filter((job) => hasOwnTiming(job, selecting));
     const least = selecting?.spec.targets.count ?? Math.max(jobs.length, policy?.spec.targets.count ?? 1);
     return {
       title: `Replication of ${name}`,
@@ -68,7 +69,7 @@ export const replication: GuestForm = {
           hint: manual.length > 0 ? "Including those of the jobs below" : undefined,
         }),
         ...timingFields("", policy?.spec ?? {}, manual.length > 0 ? "Schedule of further copies" : "Schedule"),
-        ...manual.flatMap(({ metadata, spec }) => [
+        ...separate.flatMap(({ metadata, spec }) => [
           heading(`Job ${metadata.name}`),
           ...timingFields(metadata.name, spec),
         ]),
@@ -78,7 +79,7 @@ export const replication: GuestForm = {
         if (count < least)
           throw usageError(`--copies must be at least ${least}; a copy can be removed only with kubectl`);
         if (count > Math.max(jobs.length, policy?.spec.targets.count ?? 0)) checkStorage(guest, count, around);
-        const changes: Change[] = manual.map((job) =>
+        const changes: Change[] = separate.map((job) =>
           edited(REPLICATION_JOBS, job, timingOf(input, job.metadata.name, job)),
         );
         const spec = { targets: { ...policy?.spec.targets, count }, ...timingOf(input, "", policy) };
@@ -102,6 +103,14 @@ function jobsOf(guest: Guest, jobs: readonly ReplicationJob[]): ReplicationJob[]
 
 const isManual = ({ metadata }: ReplicationJob): boolean => metadata.labels?.[POLICY_LABEL] === undefined;
 
+const timingIn = ({ intervalSeconds, schedule }: { schedule?: string; intervalSeconds?: number | undefined }) =>
+  intervalSeconds ?? schedule;
+
+/** A policy leaves a setting that somebody has changed on its job. */
+function hasOwnTiming(job: ReplicationJob, policy: ReplicationPolicy | undefined): boolean {
+  return isManual(job) || (policy !== undefined && timingIn(job.spec) !== timingIn(policy.spec));
+}
+
 /** @param job empty for the policy */
 function timingFields(job: string, { schedule = "*/15", intervalSeconds }: Timing, label = "Schedule"): Field[] {
   return [
@@ -120,7 +129,7 @@ function timingOf(input: Input, job: string, before: ReplicationJob | Replicatio
   const { kind, metadata, spec } = before;
   // A retention counts snapshots, or intervals that have one, so more frequent runs expire older ones.
   const hasRetention = [spec.retention?.source, spec.retention?.target].some((side) => side?.last || side?.grid);
-  if (hasRetention && (timing.intervalSeconds ?? timing.schedule) !== (spec.intervalSeconds ?? spec.schedule))
+  if (hasRetention && timingIn(timing) !== timingIn(spec))
     throw usageError(
       `${kind} "${metadata.name}" retains snapshots, and another schedule or interval can delete the older ones; to change it: kubectl edit ${kind.toLowerCase()} ${metadata.name} -n ${metadata.namespace}`,
     );
