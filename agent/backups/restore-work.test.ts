@@ -26,3 +26,17 @@ test("a restore whose agent was killed after it replaced the disks is sent to th
   assert.deepEqual(await sentFrom("n1", true, "n2", true), [], "it was moved here on a shared storage");
   await assert.rejects(sentFrom("n2", true), { reason: "WrongNode", message: /has left n1, .*restore again/ });
 });
+
+test("a restore in place of a running guest fails before it asks for the lock", async () => {
+  const guest = { metadata: { name: "web1" }, spec: {}, status: { nodeName: "n1", state: "Running" } };
+  const parts = {
+    node: "n1",
+    client: { get: async () => guest },
+    host: { readFile: async () => undefined },
+    caches: { guest: () => guest },
+    locks: { acquire: () => assert.fail("a migration holds it") },
+    stopped: { isAtRest: async () => false },
+  };
+  const restore = { metadata: { uid: "u" }, status: { guestName: "web1" } };
+  await assert.rejects(restoreInPlace(parts, restore, new AbortController().signal), { reason: "NotStopped" });
+});

@@ -78,13 +78,13 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
   const { client, host, namespace, locks } = parts;
   const key = { namespace, name: restore.status?.guestName ?? "" };
   const notStopped = (why: string) => new QuorateError("NotStopped", `Guest "${key.name}" ${why}`);
+  const runs = () => notStopped(`is not stopped; first: kubectl quorate stop ${key.name} -n ${namespace}`);
   const stopped = async (before?: Guest) => {
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
     if (guest === undefined) throw new QuorateError("UnknownGuest", `there is no Guest "${key.name}"`);
     requireOwnDisks(parts, guest);
     const { spec, status } = resource ?? implicitResource(guest);
-    if ((spec.state === "Started" && status?.state !== "Error") || !(await parts.stopped.isAtRest(guest)))
-      throw notStopped(`is not stopped; first: kubectl quorate stop ${key.name} -n ${namespace}`);
+    if ((spec.state === "Started" && status?.state !== "Error") || !(await parts.stopped.isAtRest(guest))) throw runs();
     if (before !== undefined && !isSameRun(guest, before))
       throw notStopped("has run or was changed meanwhile, so its disks stay; restore again");
     return guest;
@@ -99,6 +99,8 @@ export async function restoreInPlace(parts: BackupParts, restore: Restore, signa
     await finishEarlier(parts, { uid, vmid: Number(done), name: key.name, bound }, signal);
     return completed(`${key.name} was restored before`);
   }
+  // Also before the lock: a refusal by a migration would be retried until that ends.
+  if (bound?.status?.state === "Running" && !(await parts.stopped.isAtRest(bound))) throw runs();
   const isRepair = (await readJournal(host, parts.caches.guest(key.name)?.status?.vmid ?? 0)) !== undefined;
   using download = await locks.acquire(key.name, { operation: "RestoreDownload", name, isRepair }, signal);
   // A start must not wait until the download has ended.
