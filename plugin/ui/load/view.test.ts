@@ -28,6 +28,19 @@ it("a guest's graphs join the samples of the hosts where it ran, and keep their 
   assert.deepEqual([notes, cpus, memoryBytes], [["n1 is lost"], 2, 2 ** 30]);
 });
 
+it("the target of a migration has no samples until the guest has left the source", () => {
+  const answers = new Map([
+    ["n1", { history: history(60, 50, 40, 30, 20) }],
+    ["n2", { history: history(55, 45) }],
+    ["n3", { history: history(25, 15, 5) }],
+  ]);
+  const { runs } = loadView(cluster, { section: "guests", name: "web1", range: "Hour" }, answers);
+  assert.deepEqual(
+    runs.map(({ node, points }) => `${node} ${points.length}`),
+    ["n1 5", "n3 2"],
+  );
+});
+
 it("a pool's shares add up to what is used, and name their guests", () => {
   const volumes = [100, 100, 200, 300].map((vmid) => ({ vmid, isCopy: vmid > 100, bytes: 10 }));
   const space = { used: 100, free: 50, volumes, recoveryPoints: 5 };

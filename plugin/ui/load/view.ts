@@ -53,7 +53,7 @@ export function loadView(cluster: Objects, subject: Subject, answers: ReadonlyMa
   return {
     startMs,
     endMs,
-    runs: runs.sort((a, b) => (a.points[0]?.[0] ?? 0) - (b.points[0]?.[0] ?? 0)),
+    runs: inSequence(runs),
     ...sizeOf(cluster, subject),
     notes: [...new Set(problems)],
     isWaiting: runs.length === 0 && nodes[0] !== undefined && !answers.has(nodes[0]),
@@ -81,6 +81,18 @@ function runsOf(node: string, history: NonNullable<Answers["history"]>, startMs:
     lastMs = atMs;
   }
   return runs.map((points) => ({ node, points }));
+}
+
+/** The target of a live migration has samples while the guest still runs on the source, which it may never leave. */
+function inSequence(runs: readonly Run[]): Run[] {
+  let endMs = -Infinity;
+  return runs
+    .toSorted((a, b) => (a.points[0]?.[0] ?? 0) - (b.points[0]?.[0] ?? 0))
+    .flatMap((run) => {
+      const points = run.points.filter(([atMs]) => atMs > endMs);
+      endMs = points.at(-1)?.[0] ?? endMs;
+      return points.length === 0 ? [] : { ...run, points };
+    });
 }
 
 function poolOf(cluster: Objects, { name, space, problem }: PoolUsage): Pool {

@@ -9,6 +9,8 @@ import { type Content, el } from "./parts.ts";
 const [WIDTH, HEIGHT] = [1000, 100];
 /** A sample that is farther from the chosen moment, as a share of the period, is not shown for it. */
 const NEAR = 0.012;
+/** The width of the label of a move, as a share of the period. */
+const LABEL = 0.15;
 const KEY_STEPS = 60;
 const TIME = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
 const EXACT_TIME = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
@@ -127,7 +129,7 @@ function figure(
       "div.plot",
       { onPointerMove: point, onPointerDown: point, onPointerLeave },
       el("svg", { ...drawing, "aria-label": `${title}: at most ${format(peak)}` }, paths),
-      runs.map(({ node, points }, i) => i > 0 && node !== runs[i - 1]?.node && mark("move", points[0]?.[0] ?? 0, node)),
+      movesOf(view).map(({ atMs, label }) => mark("move", atMs, label)),
       chosenMs !== undefined && mark("cursor", shown?.[0] ?? chosenMs),
     ),
     el(
@@ -136,6 +138,17 @@ function figure(
       ticksOf(view).map((atMs) => mark("tick", atMs, TIME.format(atMs))),
     ),
   );
+}
+
+/** Of moves that are too close for their labels, only the last has one. */
+function movesOf({ runs, startMs, endMs }: LoadView): { atMs: number; label: string | undefined }[] {
+  const moves = runs.flatMap(({ node, points }, i) =>
+    i > 0 && node !== runs[i - 1]?.node ? { node, atMs: points[0]?.[0] ?? 0 } : [],
+  );
+  return moves.map(({ node, atMs }, i) => {
+    const hasSpace = (moves[i + 1]?.atMs ?? Infinity) - atMs > LABEL * (endMs - startMs);
+    return { atMs, label: hasSpace ? node : undefined };
+  });
 }
 
 /** The coordinates of one line. A value that was not measured interrupts it. */
