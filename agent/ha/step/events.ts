@@ -73,7 +73,7 @@ const EVENTS: {
   "move.given-up": {
     class: "action",
     reason: "MoveGivenUp",
-    message: (s) => `${s} is not moved any further: its command was withdrawn`,
+    message: (s) => `the move of ${s} was cancelled`,
   },
   "move.skipped": { class: "action", reason: "MoveSkipped", message: (s) => `${s} runs here already and stays` },
   refused: {

@@ -69,7 +69,7 @@ export function mayStart(facts: StartFacts): StartVerdict {
       ? no("WrongNode", `Guest "${guest}" is bound to ${object?.nodeName || "no node"}, not to ${node}`)
       : undefined) ??
     (before !== undefined && !isSame(before, object as GuestFact)
-      ? no("GuestChanged", `Guest "${guest}" has changed since its start began`)
+      ? no("GuestChanged", `Guest "${guest}" or its status was updated meanwhile; the start is retried`)
       : undefined) ??
     notAsked(facts) ?? { allowed: true }
   );
