@@ -47,6 +47,7 @@ it("names the run for which a migration waits", async () => {
   const migration = locks.acquire("web1", { operation: "MigrationTransfer", name: "to n2", target: "n2" });
   await report();
   assert.equal(guest.status.lockHolder.message, "web1 is busy: replication job web1.n2; migration to n2 waits");
+  assert.equal(guest.status.lock, undefined, "the migration does not hold it yet");
   run.release();
   await migration;
   await report();

@@ -11,6 +11,12 @@ interface LockStatusOptions {
   readonly caches: { guests(): readonly Guest[]; nodes(): readonly ClusterNode[] };
 }
 
+interface Shown {
+  /** Missing: the operation only waits. */
+  readonly lock?: string;
+  readonly message: string;
+}
+
 /**
  * The values of `Guest.status.lock`, most important first. The CRM of each release removes these after a fence. Runs
  * of jobs and mirrors are too frequent to be shown.
@@ -51,7 +57,7 @@ export class LockStatus {
     await Promise.all(writes);
   }
 
-  #holderOf({ metadata: { name } }: Guest): { lock: string; message: string } | undefined {
+  #holderOf({ metadata: { name } }: Guest): Shown | undefined {
     const { locks } = this.#options;
     if (!locks.guests().includes(name)) return undefined;
     const holders = locks.holders(name);
@@ -60,14 +66,14 @@ export class LockStatus {
       if (holder !== undefined) return { lock, message: `${name} is busy: ${describeHolder(holder)}` };
     }
     // What is otherwise not shown, such as a job's run, is named while it delays one of these.
-    for (const [operation, lock] of SHOWN) {
+    for (const [operation] of SHOWN) {
       const request = locks.waiting(name).find((each) => each.operation === operation);
-      if (request !== undefined) return { lock, message: `${request.message}; ${describeHolder(request)} waits` };
+      if (request !== undefined) return { message: `${request.message}; ${describeHolder(request)} waits` };
     }
     return undefined;
   }
 
-  #write(guest: Guest, holder: { lock: string; message: string } | undefined): Promise<void> | undefined {
+  #write(guest: Guest, holder: Shown | undefined): Promise<void> | undefined {
     const { lock: shown, lockHolder } = guest.status ?? {};
     if (holder === undefined && lockHolder === undefined) return undefined;
     // An agent of an earlier release obeys any lock. It would never start a guest that came to it with one.
