@@ -127,7 +127,7 @@ export {
   uidsOf,
   volumesOf,
 } from "./rules/guest-disks.ts";
-export { manualLock } from "./rules/guest-lock.ts";
+export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";
 export { isHalted } from "./rules/halted.ts";
 export { isLeaving, nobodyStays } from "./rules/leaving-nodes.ts";
 export {

@@ -5,6 +5,7 @@ import {
   hasShutDown,
   type Migration,
   type MigrationStatus,
+  manualLockMessage,
   refusalOfLive,
   resourcesOf,
   whyNotStartable,
@@ -132,8 +133,13 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
       `"${guest}" left HA while it moved; kubectl get guest ${guest} shows where it is and whether it runs`,
     );
   const { node, state, command } = record;
-  if (command.request === uidOf(migration))
-    return runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
+  if (command.request === uidOf(migration)) {
+    const lock = manualLockMessage(objects.guests.find(({ metadata }) => metadata.name === guest));
+    // A lock does not interrupt a transfer that has begun.
+    return lock !== undefined && migration.status?.progress === undefined
+      ? runs("Moving", `"${guest}" waits on ${node}: ${lock}`)
+      : runs("Moving", `"${guest}" moves from ${node} to ${target}; to cancel, delete this Migration`);
+  }
   const result = resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status?.result;
   const shutDown = `"${guest}" shut down or failed during the move`;
   const staysOff = record.wish === "Stopped";

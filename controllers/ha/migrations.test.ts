@@ -105,6 +105,21 @@ describe("migrations of one guest", () => {
     assert.match(await said(world, "good"), /^Succeeded True Arrived/);
   });
 
+  it("name a lock that an administrator has set", async () => {
+    const world = await cluster();
+    world.obeys = false;
+    const key = { namespace: world.namespace, name: "web" };
+    await world.client.mergePatch(
+      GUESTS,
+      key,
+      { status: { lock: "mine" } },
+      { fieldManager: "user", subresource: "status" },
+    );
+    await migrate(world, "m", "n2");
+    await world.pass(3);
+    assert.match(await said(world, "m"), /^Running Unknown Moving: "web" waits on n1: status.lock "mine" blocks/);
+  });
+
   it("wait while the guest is busy, and then begin", async () => {
     const world = await cluster();
     await disarm(world, "Freeze");

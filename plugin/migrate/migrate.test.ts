@@ -45,9 +45,9 @@ describe("watching a migration", () => {
     await watchMigration(moments(...phases, done), migration(), waiter);
     assert.deepEqual(lines, [
       "web1: Preparing: 0 % (1 B of 1.0 KiB), 512 B/s",
-      "web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 3s left",
-      "~web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 2s left",
-      "web1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left",
+      "web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 3s left (disks and memory)",
+      "~web1: Disks: 50 % (512 B of 1.0 KiB), 512 B/s, 2s left (disks and memory)",
+      "web1: Memory: 50 % (512 B of 1.0 KiB), 512 B/s, 1s left (disks and memory)",
       "web1 migrated to n2 in 2s (downtime 41 ms)",
     ]);
   });

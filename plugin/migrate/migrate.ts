@@ -1,17 +1,10 @@
 import { randomBytes } from "node:crypto";
-import {
-  byAge,
-  CLUSTER_NODES,
-  findCondition,
-  GUESTS,
-  MIGRATIONS,
-  type Migration,
-  type TransferProgress,
-} from "../../crds/index.ts";
+import { byAge, CLUSTER_NODES, findCondition, GUESTS, MIGRATIONS, type Migration } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { duration, progressText } from "../shared/age.ts";
+import { duration } from "../shared/age.ts";
 import { notFound } from "../shared/failures.ts";
+import { migrationText } from "../shared/migration-text.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";
 
 export interface MigrateRequest {
@@ -93,8 +86,6 @@ export async function cancelMigrations(
   return `${guest}: ${names} cancelled; see kubectl quorate why ${guest} -n ${namespace}`;
 }
 
-const ENOUGH_FOR_A_RATE = 32 * 1024 * 1024;
-
 /**
  * Follows a migration until it has ended.
  * @throws QuorateError MigrationFailed with its reason; MigrationDeleted when somebody removed it; NotInTime
@@ -123,7 +114,7 @@ export async function watchMigration(
     if (live?.status === "False") report(`${guestName}: not live: ${live.message}`, "live");
     if (status === "True")
       return `${guestName} migrated to ${targetNodeName} in ${took}${downtime(now)}${dataAge(now)}`;
-    report(stateText(now));
+    report(`${guestName}: ${migrationText(now)}`);
     return undefined;
   });
   printer.line(result);
@@ -142,20 +133,6 @@ export async function waitForCancelled(
     if (left !== undefined) report(`${guest}: rolling back ${left.metadata.name}`);
     return left === undefined || undefined;
   });
-}
-
-/** One line about a migration that has not ended. */
-function stateText(migration: Migration): string {
-  const { phase, state = "Pending", progress } = migration.status ?? {};
-  const detail =
-    progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(settled(progress));
-  return `${migration.spec.guestName}: ${phase ?? state}${detail === undefined ? "" : `: ${detail}`}`;
-}
-
-/** The first bytes give no rate to go by: the time left would be days. */
-function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
-  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 100);
-  return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;
 }
 
 function downtime({ status }: Migration): string {

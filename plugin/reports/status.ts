@@ -5,6 +5,7 @@ import {
   type Guest,
   type HAResource,
   isBad,
+  manualLock,
   NOT_CONFIRMED,
   type ReplicationJob,
   type ReplicationRun,
@@ -298,6 +299,7 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
   // A reason that only repeats the state names no cause.
   const unready = ready?.status === "True" || ready?.reason === guest?.status?.state ? undefined : ready;
   const owner = guest?.status?.nodeName ?? nodeName;
+  const lock = manualLock(guest);
   return {
     name,
     exists: guest !== undefined,
@@ -311,7 +313,7 @@ function guestReport(name: string, guest: Guest | undefined, resource: HAResourc
     ha: resource && { requestedState: resource.spec.state, state, lastTransitionTime },
     runStrategy: guest?.spec.runStrategy,
     reason: unready?.reason,
-    message: message ?? guest?.status?.message ?? unready?.message,
+    message: message ?? guest?.status?.message ?? (lock && `blocked by status.lock "${lock}"`) ?? unready?.message,
   };
 }
 

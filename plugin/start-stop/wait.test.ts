@@ -66,3 +66,11 @@ test("the last report of a lost node does not count", async () => {
   const stale = guest("Running", record("Started", "1", "1"));
   await assert.rejects(waited({ state: "Started", awayFrom: "n1" }, stale), { reason: "NotInTime" });
 });
+
+test("the progress names a lock that an administrator has set", async () => {
+  const { lines, waiter } = collected(2_000);
+  const locked = guest("Running", { ...record("RequestStop", "2", "1", "Stopped"), lock: "mine" });
+  const client = { get: async ({ kind }) => (kind === "Guest" ? locked : undefined) };
+  await assert.rejects(waitForGuest({ client, namespace: "lab" }, { name: "web1", state: "Stopped" }, waiter));
+  assert.match(lines[0], /^web1: Running on n1: status.lock "mine" blocks/);
+});

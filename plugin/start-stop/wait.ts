@@ -1,4 +1,12 @@
-import { GUESTS, type Guest, HA_RESOURCES, type HAResource, implicitResource, parseRequest } from "../../crds/index.ts";
+import {
+  GUESTS,
+  type Guest,
+  HA_RESOURCES,
+  type HAResource,
+  implicitResource,
+  manualLockMessage,
+  parseRequest,
+} from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { notFound } from "../shared/failures.ts";
@@ -28,7 +36,8 @@ export async function waitForGuest(
     const resource = (await client.get(HA_RESOURCES, { namespace, name })) ?? implicitResource(guest);
     const { nodeName, state: present = "Pending" } = guest.status ?? {};
     // Until the guest has a node, its HAResource only repeats the Guest's condition, routine steps included.
-    const detail = (nodeName && resource.status?.message) ?? guest.status?.message ?? obstacleOf(guest);
+    const detail =
+      manualLockMessage(guest) ?? (nodeName && resource.status?.message) ?? guest.status?.message ?? obstacleOf(guest);
     const text = `${name}: ${present}${nodeName === undefined ? "" : ` on ${nodeName}`}${detail === undefined ? "" : `: ${detail}`}`;
     if (state === "Stopped" && nodeName === undefined) return `${name} is stopped`;
     if (resource.status?.state === "Error") throw new QuorateError("GuestInError", `${text}; ${see}`);

@@ -196,11 +196,17 @@ export function whereDataIs(view: ClusterView, guest: Guest | undefined): string
   if (newest === undefined) return undefined;
   const others = view.nodes.map(({ metadata: { name } }) => ({ name, data: dataOn(view, guest, name) }));
   if (others.some(({ data }) => data === "shared")) return "on a shared storage";
-  const copies = others
-    .filter(({ data }) => data.endsWith(" old") || data === "current")
-    .map(({ name, data }) => `${name} (${data})`);
+  const copies = copiesOf(view, guest);
   const isLost = others.some(({ data }) => data === "lost");
   return `${isLost ? "lost" : "newest"} on ${newest}; ${copies.length === 0 ? "no copy elsewhere" : `copies on ${copies.join(", ")}`}`;
+}
+
+/** The other nodes that have the guest's data, each with its age. */
+export function copiesOf(view: ClusterView, guest: Guest | undefined): string[] {
+  return view.nodes.flatMap(({ metadata: { name } }) => {
+    const data = dataOn(view, guest, name);
+    return data.endsWith(" old") || data === "current" ? `${name} (${data})` : [];
+  });
 }
 
 function dataOn(view: ClusterView, guest: Guest | undefined, node: string): string {

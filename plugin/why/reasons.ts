@@ -5,12 +5,14 @@ import {
   type HAResource,
   implicitResource,
   isLeaving,
+  manualLockMessage,
   wantsMaintenance,
 } from "../../crds/index.ts";
 import { outOfDate } from "../reports/attention.ts";
 import { duration } from "../shared/age.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
-import { isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
+import { migrationText } from "../shared/migration-text.ts";
+import { copiesOf, isInForce, newestDataOn, preferenceOf } from "./node-verdicts.ts";
 
 /**
  * The reasons for a resource's place and state, the most general first. Each function checks one thing, and returns nothing when that is in
@@ -36,6 +38,7 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
   const { nodeName, state = "not reported", lifecycle, commandResult: result } = guest.status ?? {};
   const one = { view, resource: implicitResource(guest), guest };
   const ready = findCondition(guest, "Ready");
+  const problem = ready?.status === "True" ? undefined : ready?.message;
   const { action = "None", uid, targetNodeName } = lifecycle?.command ?? {};
   const isPending = action !== "None" && lifecycle?.state !== "Stopped" && result?.uid !== uid;
   const command = `${action}${targetNodeName === undefined ? "" : ` to ${targetNodeName}`}`;
@@ -44,7 +47,9 @@ export function reasonsWithoutHa(view: ClusterView, guest: Guest | undefined): s
     `${name} is not under HA: ${nodeName === undefined ? "it has no node yet" : `it is bound to ${nodeName}, and waits for that node if it is lost`}`,
     outOfDate(view) ?? [],
     STRATEGIES[guest.spec.runStrategy ?? "Unset"],
-    `it is ${state}${ready?.status === "True" || ready === undefined ? "" : `: ${ready.message}`}`,
+    problem?.startsWith("is ") ? `it ${problem}` : `it is ${state}${problem === undefined ? "" : `: ${problem}`}`,
+    locked(one),
+    moving(one),
     isPending ? `the agent of ${lifecycle?.nodeName} has not completed the command ${command} yet` : [],
     result?.outcome === "Ok" || result?.message === undefined ? [] : `the last command failed: ${result.message}`,
     lifecycle?.state === "Recovery"
@@ -81,6 +86,8 @@ const CHECKS: readonly Check[] = [
   fenced,
   nodeAway,
   noPlace,
+  locked,
+  moving,
   maintenance,
   moveBlocked,
   agentSilent,
@@ -157,6 +164,23 @@ function noPlace({ resource }: Case): string[] {
   return [
     `its node ${resource.status.nodeName ?? "?"} is off, and no other node may take it now; see each node's verdict below`,
   ];
+}
+
+/** An operation's lock is a reason only while a request is not fulfilled. */
+function locked({ resource, guest }: Case): string[] {
+  const holder = resource.status?.state === resource.spec.state ? undefined : guest?.status?.lockHolder?.message;
+  return [manualLockMessage(guest) ?? [], holder ?? []].flat();
+}
+
+function moving({ view, resource }: Case): string[] {
+  const { state, targetNodeName = "another node" } = resource.status ?? {};
+  if (state !== "Migrate" && state !== "Relocate") return [];
+  const migration = view.migrations.find(
+    ({ spec, status }) => spec.guestName === resource.metadata.name && status?.state === "Running",
+  );
+  if (migration === undefined) return [`it is being moved to ${targetNodeName}`];
+  const progress = migration.status?.progress === undefined ? "" : `: ${migrationText(migration)}`;
+  return [`Migration "${migration.metadata.name}" moves it to ${targetNodeName}${progress}`];
 }
 
 function maintenance({ view, resource }: Case): string[] {
@@ -250,10 +274,11 @@ function dataNowhereElse({ view, guest }: Case): string[] {
   });
   const newest = newestDataOn(guest);
   if (guest === undefined || newest === undefined || local.length === 0) return [];
-  const copied = view.jobs.some(
-    ({ spec, status }) => spec.guestName === guest.metadata.name && status?.lastSyncTime !== undefined,
-  );
-  return copied
-    ? []
-    : [`its data is on ${newest} alone, so it could not start elsewhere if that were lost; apply a ReplicationJob`];
+  const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
+  if (jobs.some(({ status }) => status?.lastSyncTime !== undefined)) return [];
+  // After a move, the reversed job has not run yet, but the former node has a copy.
+  if (copiesOf(view, guest).length > 0)
+    return jobs.length > 0 ? [] : ["its copies are not updated; apply a ReplicationJob"];
+  const remedy = jobs.length > 0 ? "its first replication run has not completed" : "apply a ReplicationJob";
+  return [`its data is on ${newest} alone, so it could not start elsewhere if that were lost; ${remedy}`];
 }

@@ -239,6 +239,32 @@ n3     Online   -          none      only when no node of group first-two can ta
     assert.match(why(view), /^- its data is on n1 alone, so it could not start elsewhere/m);
   });
 
+  it("does not ask for a job that exists, but has not run since a move", () => {
+    const view = labView(NOW);
+    const jobs = view.jobs.map((job) => ({ ...job, status: {} }));
+    assert.doesNotMatch(why({ ...view, jobs }), /apply a ReplicationJob/);
+  });
+
+  it("names a lock that an administrator has set, with and without HA", () => {
+    const view = labView(NOW, (drafts) =>
+      changed(drafts, "Guest", "web1", ({ status }) => ({ status: { ...status, lock: "mine" } })),
+    );
+    for (const resources of [view.resources, []])
+      assert.match(why({ ...view, resources }), /status.lock "mine" blocks .*: kubectl patch guest web1 -n lab /);
+  });
+
+  it("shows the progress of a migration, and the holder of the lock", () => {
+    const view = webWith({ state: "Migrate", targetNodeName: "n2" });
+    const lockHolder = { message: "web1 is busy: migration to n2" };
+    const guests = view.guests.map((guest) => ({ ...guest, status: { ...guest.status, lockHolder } }));
+    const status = { state: "Running", phase: "Memory", progress: { bytes: 1, total: 2 } };
+    const migrations = [{ metadata: { name: "m" }, spec: { guestName: "web1" }, status }];
+    assert.match(
+      why({ ...view, guests, migrations }),
+      /WHY\n- web1 is busy: migration to n2\n- Migration "m" moves it to n2: Memory: 50 %/,
+    );
+  });
+
   it("tells of a move that failed, although the guest runs again, with the newest of its warnings", () => {
     const warning = (secondsAgo: number, note: string): Event => ({
       apiVersion: "events.k8s.io/v1",

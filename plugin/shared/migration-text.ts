@@ -1,0 +1,20 @@
+import { findCondition, type Migration, type TransferProgress } from "../../crds/index.ts";
+import { progressText } from "./age.ts";
+
+const ENOUGH_FOR_A_RATE = 32 * 1024 * 1024;
+
+/** The phase and progress of a migration that has not ended. */
+export function migrationText(migration: Migration): string {
+  const { phase, state = "Pending", progress } = migration.status ?? {};
+  // The figures cover the whole live migration, not its current phase.
+  const scope = phase === "Disks" || phase === "Memory" ? " (disks and memory)" : "";
+  const detail =
+    progress === undefined ? findCondition(migration, "Succeeded")?.message : progressText(settled(progress)) + scope;
+  return `${phase ?? state}${detail === undefined ? "" : `: ${detail}`}`;
+}
+
+/** The first bytes give no rate to go by: the time left would be days. */
+function settled({ etaSeconds, ...progress }: TransferProgress): TransferProgress {
+  const hasBegun = (progress.bytes ?? 0) >= Math.min(ENOUGH_FOR_A_RATE, (progress.total ?? 0) / 100);
+  return hasBegun && etaSeconds !== undefined ? { ...progress, etaSeconds } : progress;
+}
