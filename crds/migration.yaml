@@ -239,7 +239,7 @@ spec:
                     total:
                       type: integer
                       format: int64
-                      description: Bytes to send as far as known. For a live migration, disks and memory together.
+                      description: Bytes to send as far as known.
                     bytesPerSecond:
                       type: integer
                       format: int64

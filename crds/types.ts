@@ -3674,7 +3674,8 @@ export interface GuestStatus {
    */
   lock?: string;
   /**
-   * The operation that holds the guest's lock on its node. Runs of jobs and mirrors are not shown.
+   * The operation that holds the guest's lock on its node. A run of a job or mirror is shown only while a snapshot,
+   * backup, restore or migration waits for it.
    */
   lockHolder?: LockHolder;
   /**
@@ -3949,7 +3950,8 @@ export type GuestSourceState = "Filling" | "Filled" | "Failed";
 export const GuestSourceState = ["Filling", "Filled", "Failed"] as const;
 
 /**
- * The operation that holds the guest's lock on its node. Runs of jobs and mirrors are not shown.
+ * The operation that holds the guest's lock on its node. A run of a job or mirror is shown only while a snapshot,
+ * backup, restore or migration waits for it.
  */
 export interface LockHolder {
   /**
@@ -3957,7 +3959,7 @@ export interface LockHolder {
    */
   lock?: string;
   /**
-   * Names the operation and its object.
+   * Names the operation and its object. A migration is named by its target or source node.
    */
   message?: string;
 }

@@ -2535,7 +2535,9 @@ spec:
                 lockHolder:
                   type: object
                   title: LockHolder
-                  description: The operation that holds the guest's lock on its node. Runs of jobs and mirrors are not shown.
+                  description: >-
+                    The operation that holds the guest's lock on its node. A run of a job or mirror is shown only while a snapshot, backup, restore or
+                    migration waits for it.
                   properties:
                     lock:
                       type: string
@@ -2544,7 +2546,7 @@ spec:
                     message:
                       type: string
                       maxLength: 1024
-                      description: Names the operation and its object.
+                      description: Names the operation and its object. A migration is named by its target or source node.
                 message:
                   type: string
                   maxLength: 1024
