@@ -22,5 +22,13 @@ export function scheduleState({ metadata, spec, status }: ScheduledPolicy, wallM
     ...(lastScheduleTime !== undefined && { lastScheduleTime }),
     ...(nextMs < Infinity && { nextScheduleTime: rfc3339(nextMs) }),
   };
-  return { problem: "problem" in due ? due.problem : undefined, isActive, dueMs, nextMs, times };
+  const never = isActive && due.dueMs === Infinity ? neverFires(metadata, spec) : undefined;
+  return { problem: "problem" in due ? due.problem : never, isActive, dueMs, nextMs, times };
+}
+
+/** A date that has passed since the policy was created is no mistake. */
+function neverFires({ creationTimestamp = "" }: ObjectMeta, spec: ScheduledPolicy["spec"]): string | undefined {
+  const first = dueAfter(spec, Date.parse(creationTimestamp));
+  if ("problem" in first || first.dueMs < Infinity) return undefined;
+  return `schedule ${JSON.stringify(spec.schedule)} never fires; use a future date, or leave the date out`;
 }
