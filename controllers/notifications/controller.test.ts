@@ -78,3 +78,18 @@ it("reports a hanging reconcile and an expiring recovery point, also while the p
   queue.longestRunningMs.mock.restore();
   assert.deepEqual(await openAfter(2), []);
 });
+
+it("names a Secret that lacks the key url", async () => {
+  const client = { get: async () => ({ data: { URL: "" } }), list: async () => ({ items: [] }) };
+  const controller = notificationsController({ client, signal });
+  const receivers = [{ name: "ops", secretName: "phone", format: "Ntfy", minSeverity: "Info" }];
+  const metadata = { name: "lab", uid: "1", annotations: { [NOTIFICATION_TEST_ANNOTATION]: "request" } };
+  const clusters = [{ kind: "Cluster", metadata, spec: { notifications: { receivers } } }];
+  const snapshot = new Proxy({ namespace: "lab", clusters }, { get: (all, kind) => all[kind] ?? [] });
+  let state = await controller.gather.next(snapshot, { elapsedMs: 0, wallMs: 0 }, {}, undefined);
+  await until("the result", async () => {
+    state = await controller.gather.next(snapshot, { elapsedMs: 0, wallMs: 0 }, {}, state);
+    return state.lastTest === "request";
+  });
+  assert.deepEqual(state.failures, [{ name: "ops", message: 'Secret "phone" has no key "url"; add it' }]);
+});

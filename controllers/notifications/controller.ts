@@ -45,6 +45,7 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
     try {
       const secret = await parts.client.get(SECRETS, { namespace, name: secretName });
       if (secret === undefined) return `there is no Secret "${secretName}"; create it`;
+      if (secret.data?.url === undefined) return `Secret "${secretName}" has no key "url"; add it`;
       return await send(secret.data ?? {}, payload, parts.signal);
     } catch (error) {
       return `Secret "${secretName}" cannot be read (${classify(error).reason}); see the log of the controllers`;

@@ -99,10 +99,10 @@ function escaped(text: string): string {
 }
 
 function textOf(changes: readonly Change[]): string {
-  const paragraphs = changes.map(({ status, problem: { severity, title, name, cause, remedy } }) =>
+  const paragraphs = changes.map(({ status, problem: { severity, title, name, cause, remedy, endTime } }) =>
     status === "resolved"
       ? `[Resolved] ${title}: ${name}`
-      : `[${severity}] ${title}: ${name}\n${cause.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]+/gu, " ")}\n${remedy}`,
+      : `[${severity}] ${title}: ${name}\n${cause.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]+/gu, " ")}\n${endTime ? `This ended at ${endTime}.` : remedy}`,
   );
   return paragraphs.join("\n\n");
 }

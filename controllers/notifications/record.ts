@@ -64,7 +64,8 @@ export function track(
     const joined = rest.map(({ key }) => key).filter((each) => !kept.includes(each));
     const summarizes = [...joined.slice(0, MOST_SUMMARIZED - kept.length), ...kept];
     const cause = `${rest.length} more: ${rest.map(({ name }) => name).join(", ")}`;
-    const entry = begin({ ...rest[0], key, name: "(others)", cause, command: "quorate status" });
+    const isOver = rest.every((each) => each.isOver);
+    const entry = begin({ ...rest[0], key, name: "(others)", cause, isOver, command: "quorate status" });
     const previous = open.has(key) ? summary : undefined;
     // A problem that joins makes it news to every receiver.
     const isKnown = previous !== undefined && summarizes.length === kept.length;
@@ -119,7 +120,7 @@ function wants({ minSeverity }: NotificationReceiver, { severity }: { readonly s
 }
 
 function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): NotifiedProblem {
-  const { key, type, severity, name, title, cause, remedy, command } = problem;
+  const { key, type, severity, name, title, cause, remedy, command, isOver } = problem;
   return {
     key,
     type,
@@ -127,7 +128,7 @@ function entryOf(problem: Problem, { metadata }: Cluster, startMs: number): Noti
     name,
     title,
     cause: (cause.length > CAUSE_LENGTH ? `${cause.slice(0, CAUSE_LENGTH)}…` : cause).toWellFormed(),
-    remedy: `${remedy} See: kubectl ${command} -n ${metadata.namespace}`,
+    remedy: `${isOver && type === "ClusterNode Fenced" ? "The host has returned." : remedy} See: kubectl ${command} -n ${metadata.namespace}`,
     startTime: rfc3339(startMs),
   };
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { findIncidents, findProblems } from "../../crds/index.ts";
+import { payloadOf } from "./formats.ts";
 import { delivered, pendingFor } from "./record.ts";
 import { send } from "./send.ts";
 import { afterDeliveries, step } from "./step.ts";
@@ -91,9 +92,17 @@ it("reports once a fence that ended while nobody led", () => {
   const lab = world("Ntfy");
   const node = { metadata: { name: "n1" }, status: { state: "Online", fence: { lastFence: { fenceTime: TIME } } } };
   const over = findIncidents([node], [], Date.parse(TIME));
-  assert.deepEqual(headlines(lab.pass(60, over)), ["[Critical] Host was fenced: n1", "[Resolved] Host was fenced: n1"]);
+  const sent = lab.pass(60, over);
+  assert.deepEqual(headlines(sent), ["[Critical] Host was fenced: n1", "[Resolved] Host was fenced: n1"]);
+  assert.match(sent[0].body, /\nThe host has returned\. See: /);
   lab.newLeader();
   assert.deepEqual(lab.pass(60, over), []);
+});
+
+it("gives the end, and no remedy, of a problem that a receiver has missed", () => {
+  const problem = { ...failing("n1")[0], endTime: TIME };
+  const { body } = payloadOf(world("Ntfy").cluster, { format: "Ntfy" }, [{ problem, status: "firing" }], []);
+  assert.ok(body.endsWith(`it is full\nThis ended at ${TIME}.`), body);
 });
 
 it("tells a receiver of critical problems about a lost host, once", () => {

@@ -38,10 +38,8 @@ async function test(connection: Connection, only: string | undefined, flags: Wai
   const names = all.filter((name) => name === (only ?? name));
   if (names.length === 0) {
     const which = only === undefined ? "" : ` "${only}"`;
-    throw new QuorateError(
-      "NoReceiver",
-      `Cluster "${metadata.name}" has no receiver${which}; add it to spec.notifications`,
-    );
+    const remedy = all.length > 0 ? `it has ${all.join(", ")}` : "add one to spec.notifications";
+    throw new QuorateError("NoReceiver", `Cluster "${metadata.name}" has no receiver${which}; ${remedy}`);
   }
   const key = { namespace, name: metadata.name };
   const request = `${randomUUID()}${only === undefined ? "" : `/${only}`}`;
