@@ -97,7 +97,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Critical",
     300,
     "Backup store fails",
-    "Check its address, its Secret and its free space. No backup reaches it until then.",
+    "Backups to this store fail. Check its address, its Secret and its free space.",
   ],
   "Cluster QuorumOverridden": [
     "Warning",
@@ -156,7 +156,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Warning",
     300,
     "Copy is behind",
-    "A failover would lose more than planned. Repair what its log names, then run it now.",
+    "A failover would lose more than planned. Fix the cause in the message or the job's log, then run the job.",
     "quorate replication log {}",
   ],
   ReplicationPolicy: [
@@ -183,7 +183,7 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
   "Cluster NotificationsDelivered": [
     "Warning",
     300,
-    "Notifications fail",
+    "Notifications are not delivered",
     "Check the receiver and its Secret, then send a test.",
     "quorate notify test",
   ],
