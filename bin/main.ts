@@ -15,19 +15,19 @@ const parts: Record<string, Part> = {
     run: async (a) => (await import("../keeper/main.ts")).main(a),
   },
   relay: {
-    summary: "joins users and agents for consoles and uploads (Deployment)",
+    summary: "connects users to agents for consoles and uploads (Deployment)",
     run: async (a) => (await import("../relay/main.ts")).main(a),
   },
   check: {
-    summary: "what this host lacks for Quorate",
+    summary: "check the prerequisites of this host",
     run: async (a) => (await import("../agent/check/main.ts")).main(a),
   },
   "read-export": {
-    summary: "what kubectl quorate export --from-store runs in the pod of an agent",
+    summary: "read an export from a BackupStore (run by kubectl quorate export --from-store)",
     run: async (a) => (await import("../agent/backups/read-export.ts")).main(a),
   },
   "host-shutdown": {
-    summary: "what this host's shutdown waits for (systemd unit)",
+    summary: "delay this host's shutdown until its guests are stopped or moved (systemd unit)",
     run: async () => (await import("../agent/shutdown/main.ts")).main(),
   },
   simulate: {
@@ -35,15 +35,15 @@ const parts: Record<string, Part> = {
     run: async (a) => (await import("../simulator/simulate.ts")).main(a),
   },
   search: {
-    summary: "look for faults that break a guarantee, in virtual time",
+    summary: "search for faults that break a guarantee, in virtual time",
     run: async (a) => (await import("../simulator/search-command.ts")).main(a),
   },
   schedule: {
-    summary: "next run times of a schedule",
+    summary: "print the next run times of a schedule",
     run: async (a) => (await import("../controllers/replication/schedule-command.ts")).main(a),
   },
   "corosync-conf": {
-    summary: "what Quorate reads in a corosync.conf",
+    summary: "parse a corosync.conf, and print the result",
     run: async (a) => (await import("../controllers/membership/corosync-conf-command.ts")).main(a),
   },
   controlplane: {
@@ -59,7 +59,7 @@ const parts: Record<string, Part> = {
 
 function usage(): string {
   const rows = Object.entries(parts).map(([name, part]) => `  ${name.padEnd(15)}${part.summary}`);
-  return `usage: quorate PART [ARGUMENT ...]\n\n${rows.join("\n")}\n\nquorate PART --help says more of a part.\n`;
+  return `usage: quorate PART [ARGUMENT ...]\n\n${rows.join("\n")}\n\nquorate PART --help shows its options.\n`;
 }
 
 const [name, ...args] = process.argv.slice(2);

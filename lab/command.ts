@@ -18,14 +18,14 @@ import { readWitnessDisk } from "./witness-disk.ts";
 
 const USAGE = `usage: quorate lab COMMAND [ARGUMENT ...] [--name LAB]
 
-Real hosts on this machine (Linux, root): whole Debians as containers, with corosync, kubelet, storage and QEMU.
+Real hosts on this machine (Linux, root): complete Debian systems in containers, with corosync, kubelet, storage and QEMU.
 
   up [--hosts N] [--installed] [--services] [--agent DaemonSet|SystemdUnit] [--on-reset reboot|off]
                                 bring up hosts n1 to nN [3] and a control plane;
                                 --installed: with Quorate on them and an image of Debian, ready for the pages of docs/
                                 --services: with a kube-proxy on each, for addresses of Services
-  status                        what is up, what is cut
-  down [--all]                  end and remove it, also what a crash left
+  status                        show the hosts and the network faults
+  down [--all]                  stop and remove the lab, including leftovers of a crash
   exec HOST COMMAND [ARG ...]   run a command in a host (--name goes before it)
   exec client COMMAND [ARG ...] run a command of this machine on the guests' network, such as curl or ssh
   shell [HOST]                  a shell in a host, or in the lab's network
@@ -33,21 +33,21 @@ Real hosts on this machine (Linux, root): whole Debians as containers, with coro
   cut HOST [--link 0|1] [--corosync] [--api] [--from HOST]
                                 drop its frames: all, of one link, of corosync, to the API server, to another host
   heal [HOST] [same options]    end cuts; without a host, end every fault of the lab
-  freeze HOST [PROCESS]         stop a host in its tracks, or a unit, a program by name, or /command line/
-  thaw HOST [PROCESS]           let go on
+  freeze HOST [PROCESS]         suspend a host, a unit, a program by name, or /command line/
+  thaw HOST [PROCESS]           resume it
   kill HOST PROCESS             SIGKILL
   power HOST on|off|reset|reboot|shutdown
                                 off and reset pull the plug; reboot and shutdown are orderly
   on-reset HOST reboot|off [--delay SECONDS]
-                                what follows when its watchdog resets it [reboot after 3]
-  watchdog HOST                 what its watchdog noted, as JSON lines
+                                what happens after a watchdog reset [reboot after 3]
+  watchdog HOST                 print its watchdog's log, as JSON lines
   api pause|resume|stop|start   the API server
-  load-image [ARCHIVE]          put a container image into every host [that of this checkout, made now]
+  load-image [ARCHIVE]          put a container image into every host [built from this checkout]
   lockcheck FILE                exit status 1 when a guest was seen running twice on this witness disk
 
   --name LAB    one of several labs at a time [lab]
 
-QUORATE_LAB_KEEP=1 keeps what is there of a lab that does not come up, for a look.
+QUORATE_LAB_KEEP=1 keeps a lab that fails to start, for debugging.
 `;
 
 const OPTIONS = {

@@ -4,6 +4,12 @@ import { program } from "./program.ts";
 import { print, tellProblem } from "./shared/command-line.ts";
 import { EXIT, failureOf } from "./shared/failures.ts";
 
+/** For mistakes that no similar name explains. */
+const HINTS = [
+  [/unknown option '--version'/, 'Use "kubectl quorate version".'],
+  [/unknown command 'schedule'/, 'Use "quorate schedule", which needs no cluster.'],
+] as const;
+
 /** `kubectl quorate`: sets the exit code, 0 ok, 1 failure, 64 wrong usage; throws nothing. */
 export async function main(args: string[]): Promise<void> {
   // A reader that has seen enough (`| head`) ends the output, and is no error.
@@ -20,6 +26,8 @@ export async function main(args: string[]): Promise<void> {
     await (await program(args)).parseAsync(args, { from: "user" });
   } catch (error) {
     if (error instanceof CommanderError) {
+      const hint = HINTS.find(([pattern]) => pattern.test(error.message));
+      if (hint !== undefined) tellProblem(hint[1]);
       process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
       return;
     }

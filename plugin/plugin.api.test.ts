@@ -136,6 +136,11 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.equal(stderr, 'error: namespace "empty" holds no Cluster; name one of these with -n: lab');
   });
 
+  it("names the right command for --version and schedule", async () => {
+    assert.match((await run(["--version"])).stderr, /"kubectl quorate version"/);
+    assert.match((await run(["schedule", "daily"])).stderr, /"quorate schedule"/);
+  });
+
   it("ends with 64 for wrong usage, and asks the API server nothing", async () => {
     for (const args of [
       [],

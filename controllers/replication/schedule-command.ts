@@ -7,7 +7,7 @@ import { nextRun, parseSchedule } from "../../lib/schedule/index.ts";
 const USAGE = `usage: quorate schedule [--tz ZONE] [--after EPOCH] [-n COUNT] [--dates] SCHEDULE
 
 Prints the next run times of SCHEDULE as seconds since the epoch, one a line; "never" where there is none.
-A schedule that is refused: a message, and exit status 2.
+Exits with 2 if the schedule or an argument is invalid.
 
   --tz ZONE      time zone, an IANA name [UTC]
   --after EPOCH  seconds since the epoch: only runs after it [now]
@@ -15,6 +15,7 @@ A schedule that is refused: a message, and exit status 2.
   --dates        the weekday, date and time in ZONE after each number [on a terminal]
 
 SCHEDULE is [day(s)] [[year-]month-day] [[hours:]minutes]: "*/15", "mon..fri 8..17:0/30", "sat 2:00", "hourly".
+With dates: "*-01 03:00" (monthly), "sat *-1..7 02:00" (a month's first Saturday), "2030-01-15" (once, at midnight).
 `;
 
 /** Sets the exit status of the process: 0, or 2 for a schedule or an argument that is refused. */
@@ -36,7 +37,7 @@ function run(args: string[]): string {
   if (text === undefined || more.length > 0)
     throw new QuorateError("Usage", `give one SCHEDULE, in quotes\n\n${USAGE.trimEnd()}`);
   const count = readInteger("-n", values.count, 1, 100_000);
-  let after = readInteger("--after", values.after, 0, 1e12);
+  let after = readInteger("--after", values.after, 0, 1e12, "a number of seconds since the epoch (date +%s -d DATE),");
   const schedule = parseSchedule(text);
   for (const warning of schedule.warnings) process.stderr.write(`quorate schedule: warning: ${warning}\n`);
   const lines: string[] = [];
@@ -46,6 +47,7 @@ function run(args: string[]): string {
     if (next === undefined) break;
     after = next;
   }
+  if (lines[0] === "never") process.stderr.write("quorate schedule: warning: its date is past, or does not exist\n");
   return `${lines.join("\n")}\n`;
 }
 
@@ -77,8 +79,8 @@ function readArguments(args: string[]) {
   }
 }
 
-function readInteger(name: string, text: string, min: number, max: number): number {
+function readInteger(name: string, text: string, min: number, max: number, what = "a whole number"): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-  throw new QuorateError("Usage", `${name} ${JSON.stringify(text)} is no whole number from ${min} to ${max}`);
+  throw new QuorateError("Usage", `${name} ${JSON.stringify(text)} is not ${what} from ${min} to ${max}`);
 }

@@ -17,7 +17,7 @@ interface RemoveFlags extends WaitFlags {
 export function addDisks(top: Command): void {
   top
     .command("disks")
-    .description("list the disks, copies and branches on the nodes")
+    .description("list the disks, copies and recovery points on the nodes")
     .addHelpText("after", examples("disks --unowned"))
     .argument("[guest]", "only those of this Guest", objectName)
     .option("--unowned", "only those that no Guest owns", false)

@@ -16,7 +16,7 @@ export function addMaintenance(top: Command): void {
     .description("move the running guests off nodes, or let them return")
     .addHelpText("after", examples("maintenance n1 on --wait"))
     .usage("[options] <node>... <on|off>")
-    .argument("<words...>", "names of the ClusterNodes, followed by on or off", objectNames)
+    .argument("<nodes...>", "names of the ClusterNodes, followed by on or off", objectNames)
     .hook("preAction", (_, { args }) => void isOn(args));
   addWaitFlags(addSelection(maintenance, "ClusterNodes", 1), "OnRequest", "the guests have left or returned").action(
     withConnection(async (at, words: readonly string[], flags: SelectionFlags & WaitFlags) => {
