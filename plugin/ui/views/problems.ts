@@ -21,13 +21,11 @@ export function problemsOf(scene: Scene, only: (problem: Found) => boolean = () 
 function groupOf(scene: Scene, problems: readonly Found[]): Problem[] {
   if (problems[0] === undefined) return [];
   const { title, severity, remedy, command } = problems[0];
-  const objects = problems
-    .slice(0, MOST_OBJECTS)
-    .map(({ kind, name, cause }) => ({
-      name,
-      path: pathOf(scene, kind, name),
-      message: cause.replaceAll(`${kind} "${name}": `, ""),
-    }));
+  const objects = problems.slice(0, MOST_OBJECTS).map(({ kind, name, cause }) => ({
+    name,
+    path: pathOf(scene, kind, name),
+    message: cause.replaceAll(`${kind} "${name}": `, ""),
+  }));
   const tone = severity === "Critical" ? "bad" : "warn";
   return [{ title, tone, objects, more: problems.length - objects.length, remedy, command: scene.kubectl(command) }];
 }
