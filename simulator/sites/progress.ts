@@ -155,7 +155,9 @@ export class Progress {
     const sites = this.#sites;
     const { guests, time } = sites;
     if (this.#faultAt === time.now) return [];
-    const runsAtPeer = (guest: string) => guests.nodesOf(guest).some((node) => !cluster.nodes.has(node));
+    // The stop of a guest that hangs lasts until its timeout.
+    const runsAtPeer = (guest: string) =>
+      guests.nodesOf(guest).some((node) => !cluster.nodes.has(node) && !guests.hangs(guest, node));
     const hasArrived = (guest: string) => sites.record(cluster, guest)?.status?.phase === "Promoting";
     return openPromotions(cluster).flatMap(({ spec, status }) => {
       const open = (status?.guests ?? []).filter(({ phase }) => phase !== "Failed").map(({ name }) => name);
