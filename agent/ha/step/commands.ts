@@ -118,7 +118,8 @@ function obey(asked: Case, world: World): Change | undefined {
   const keepsTrue = isKeptRunning && state === "Started" && ended === "Ok";
   if (carryOut === undefined || (ended !== undefined && !keepsTrue)) return undefined;
   if (owner !== world.view.node) {
-    if (world.policy.waitsForBinding && state === "Started") return undefined; // the binding may reach us after the status
+    // The binding may reach us after the status. A stop can follow a live migration at once.
+    if (world.policy.waitsForBinding && (state === "Started" || state === "RequestStop")) return undefined;
     const events = [lrmEvent("refused", id, { reason: "wrong-node" })];
     return { events, ...answer(id, command.uid, "WrongNode", world, `the guest belongs to node ${owner}`) };
   }

@@ -60,6 +60,13 @@ test("no more guests move at once than migration.maxParallel allows, and a start
   assert.deepEqual(begun(2, { c: { uid: "u1", action: "move" } }), ["a", "d"]);
 });
 
+test("a stop that arrives before the guest's binding waits for it, and does not fail", () => {
+  const stop = (owner: string) =>
+    types(step(active, view({ guests: { web: guest({ state: "RequestStop", running: true, owner }) } })).effects);
+  assert.ok(!stop("n2").includes("report") && !stop("n2").includes("stop"));
+  assert.ok(stop("n1").includes("stop"));
+});
+
 test("the watchdog is armed before the first guest starts", () => {
   const effects = types(step(initialLrmState(), view({ watchdog: { armed: false, expiring: false } })).effects);
   assert.ok(effects.includes("armWatchdog"));
