@@ -1,5 +1,5 @@
 /**
- * A guest may fail over to a copy that predates the last snapshots of a recently added volume. Another copy then shares a snapshot with the other
+ * A guest may fail over to a copy that predates the last snapshots of a recently added volume. Another copy, or the disk on its former host, then shares a snapshot with the other
  * volumes, but none with this one. Its data belong to the ended history, so it becomes a recovery point, and the volume is sent in full.
  */
 import type { VolumeState } from "../storage/index.ts";
@@ -17,7 +17,8 @@ export function isAddedAfterBase(
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
 ): boolean {
-  if (copy.replicaOf === undefined) return false;
+  // Other software made it.
+  if (copy.replicaOf === undefined && copy.guest === undefined) return false;
   return copies.some((other, i) => {
     const plan = disks[i] && other.guest === copy.guest ? planVolume(disks[i], other) : undefined;
     return plan?.kind === "incremental" && !has(copy, plan.base.name);

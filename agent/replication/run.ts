@@ -199,8 +199,8 @@ class Run {
       const plan = here[i] && planVolume(here[i], copy);
       if (plan?.kind !== "conflict") return undefined;
       const isObsolete =
-        plan.reason === "NoCommonBase" &&
-        ((isOfStandby(copy) && copy.guest === here[i]?.guest) || isAddedAfterBase(copy, here, there));
+        (plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === here[i]?.guest) ||
+        (["NoCommonBase", "NameTaken"].includes(plan.reason) && isAddedAfterBase(copy, here, there));
       return isObsolete || (hasConsent && IN_THE_WAY.includes(plan.reason)) ? plan.reason : undefined;
     });
     // The target must not lose its copy to a run that is refused for another reason.
