@@ -9,6 +9,7 @@ import {
   type Cluster,
   type ClusterNode,
   COROSYNC_KEYS,
+  findCondition,
   GUESTS,
   type Guest,
   HA_GROUPS,
@@ -31,6 +32,7 @@ import {
   SECRETS,
   type Written,
 } from "../kube/index.ts";
+import type { MemoryApi } from "./api/memory-api.ts";
 import {
   hasDisks,
   jobName,
@@ -304,4 +306,10 @@ function corosyncConfig({ nodes, cluster }: Scenario): CorosyncConfig {
         }
       : {}),
   };
+}
+
+/** Hosts whose Cluster was deleted change nothing until an administrator has adopted them. */
+export function isAdopted(api: MemoryApi): boolean {
+  const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
+  return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }

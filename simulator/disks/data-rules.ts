@@ -25,7 +25,7 @@ import {
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
-import { NAMESPACE } from "../cluster-objects.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
@@ -242,7 +242,7 @@ export class DataRules implements DiskObserver {
     const { api, disks, time } = this.#world;
     const ms = time.now - at + KNOWN_MS;
     const jobs = api.all(REPLICATION_JOBS).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    if (!this.health.serves(node, ms) || this.health.isCut(node, ms)) return;
+    if (!this.health.serves(node, ms) || this.health.isCut(node, ms) || !isAdopted(api)) return;
     // After a promotion, these disks follow the other site.
     if (!this.#world.isPrimary(guest.name)) return;
     for (const target of targets) {

@@ -4,8 +4,8 @@
  *
  * A fault or a slow link on a copy's own path suspends the check until that copy has advanced again, because retries back off.
  */
-import { CLUSTERS, findCondition, HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
-import { CLUSTER, NAMESPACE } from "../cluster-objects.ts";
+import { HA_RESOURCES, MIGRATIONS, MIRRORS, REPLICATION_JOBS } from "../../crds/index.ts";
+import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { missingSpan } from "../disks/records.ts";
 import type { World } from "../world.ts";
@@ -127,7 +127,7 @@ export class BoundedLoss {
     const sites = this.#sites;
     const isReady = (node: string) => {
       const site = sites.clusterOf(node);
-      return hasControllers(site) && isAdopted(site) && isHealthy(site, node);
+      return hasControllers(site) && isAdopted(site.api) && isHealthy(site, node);
     };
     const isFast = receivers.every((node) => !sites.disks.transfers.slow.has(node));
     return (
@@ -143,12 +143,6 @@ export class BoundedLoss {
     const moves = api.all(MIGRATIONS).filter(({ spec, status }) => spec.guestName === name && !status?.completionTime);
     return isSlow(resource?.status?.targetNodeName) || moves.some(({ spec }) => isSlow(spec.targetNodeName));
   }
-}
-
-/** Hosts whose Cluster was deleted change nothing until an administrator has adopted them. */
-function isAdopted({ api }: World): boolean {
-  const cluster = api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER });
-  return cluster !== undefined && findCondition(cluster, "Adopted")?.status !== "False";
 }
 
 function limitMs({ intervalSeconds }: Path): number {
