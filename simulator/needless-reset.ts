@@ -3,9 +3,9 @@
  * host can live without any evidence. Whatever happened to the network of the cluster, such a host lives on. Otherwise there is a violation
  * `reset.needless`.
  */
-import { CLUSTERS, nodeLeaseName } from "../crds/index.ts";
+import { BEAT_ANNOTATION, CLUSTERS, nodeLeaseName, parseBeat, STORE_WENT_BACK_ANNOTATION } from "../crds/index.ts";
 import { STATE_PATH, type StoredState } from "../keeper/index.ts";
-import { LEASES, leaseHolder } from "../kube/index.ts";
+import { LEASES, type Lease, leaseHolder } from "../kube/index.ts";
 import { CLUSTER, NAMESPACE } from "./cluster-objects.ts";
 import type { SimulatedNode } from "./host/node.ts";
 import type { WatchedWorld } from "./late-fence.ts";
@@ -15,13 +15,17 @@ const RESOLUTION = 500;
 /** From a fault that ends, until the agent has renewed the Lease again. */
 const SETTLES = 5_000;
 
+type Watched = Pick<WatchedWorld, "time" | "api" | "corosync" | "recorder" | "nodes">;
+
 export class NeedlessReset {
-  readonly #world: Pick<WatchedWorld, "time" | "api" | "recorder" | "nodes">;
+  readonly #world: Watched;
   /** Host -> since when it is well, in virtual milliseconds. */
   readonly #wellSince = new Map<string, number>();
+  /** By boot, the highest beat that its Lease has shown. */
+  readonly #beats = new Map<string, number>();
   #lookedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(world: Pick<WatchedWorld, "time" | "api" | "recorder" | "nodes">) {
+  constructor(world: Watched) {
     this.#world = world;
   }
 
@@ -60,8 +64,17 @@ export class NeedlessReset {
     if (api.peek(CLUSTERS, { namespace: NAMESPACE, name: CLUSTER })?.spec.ha.isolation === "Reset") return false;
     const lease = api.peek(LEASES, { namespace: NAMESPACE, name: nodeLeaseName(host.name) });
     if (lease === undefined || leaseHolder(lease) !== `${host.name}/${host.bootId}`) return false;
+    // A Lease from a backup of etcd may hide a fence, so only quorum keeps its host alive.
+    if (this.#isFromBackup(host, lease) && !this.#world.corosync.membership(host.name).quorate) return false;
     // The keeper was told to let it happen, and other invariants look at why.
     const state = host.disk.read(STATE_PATH);
     return state === undefined || (JSON.parse(state.toString()) as StoredState).expiring !== true;
+  }
+
+  #isFromBackup({ name, bootId }: SimulatedNode, { metadata: { annotations } }: Lease): boolean {
+    const beat = parseBeat(annotations?.[BEAT_ANNOTATION])?.milliseconds ?? 0;
+    const highest = Math.max(beat, this.#beats.get(`${name}/${bootId}`) ?? 0);
+    this.#beats.set(`${name}/${bootId}`, highest);
+    return beat < highest || annotations?.[STORE_WENT_BACK_ANNOTATION] !== undefined;
   }
 }
