@@ -79,3 +79,22 @@ test("jobs to other nodes and the mirror run during a long memory phase, and the
   await setImmediate();
   assert.deepEqual([haveEnded, locks.isHeld("web1", "Snapshot")], [true, false]);
 });
+
+test("all jobs and the mirror run during a slow shutdown, and have ended before the final sync", async () => {
+  const { clock, locks, departures, mirrors } = node();
+  const cutover = await departures.begin("web1", "n2", signal, undefined);
+  const shutdown = Promise.withResolvers<void>();
+  let maySync = false;
+  void departures.shareDuringShutdown(cutover, "n2", () => shutdown.promise).then(() => (maySync = true));
+  await clock.advance(9_000);
+  assert.equal(mirrors(), false);
+  await clock.advance(1_000);
+  assert.ok(mirrors());
+  const run = locks.tryAcquire("web1", { operation: "Replication", target: "n2" });
+  shutdown.resolve();
+  await setImmediate();
+  assert.deepEqual([run?.signal.aborted, maySync, mirrors()], [true, false, false]);
+  run?.release();
+  await setImmediate();
+  assert.ok(maySync);
+});

@@ -1,6 +1,6 @@
 import type { HAResource } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import type { GuestLock, GuestLocks, TransferSlots } from "../runtime/index.ts";
+import type { GuestLock, GuestLocks, LockRequest, TransferSlots } from "../runtime/index.ts";
 
 /** Other transfers may hold their slots for hours, and a drain must not wait for them. */
 const SLOT_WITHIN_MS = 30_000;
@@ -66,16 +66,25 @@ export class Departures {
    * @returns to be called when the guest is paused. It aborts their runs, and resolves when those have ended
    */
   shareDuringMemory(cutover: GuestLock, target: string): () => Promise<void> {
-    const name = `to ${target}`;
+    return this.#shareIfSlow(cutover, { operation: "MigrationMemory", name: `to ${target}`, target });
+  }
+
+  /** Lets all jobs and the mirror run while a guest is slow to shut down. Their runs have ended when it resolves. */
+  async shareDuringShutdown(cutover: GuestLock, target: string, shutdown: () => Promise<void>): Promise<void> {
+    const endRuns = this.#shareIfSlow(cutover, { operation: "MigrationShutdown", name: `to ${target}` });
+    await shutdown().finally(endRuns);
+  }
+
+  #shareIfSlow(cutover: GuestLock, shared: LockRequest): () => Promise<void> {
     const timer = new AbortController();
     const share = async () => {
       await this.#options.clock.sleep(RUNS_WAIT_MS, timer.signal);
-      if (!timer.signal.aborted) await cutover.convert({ operation: "MigrationMemory", name, target });
+      if (!timer.signal.aborted) await cutover.convert(shared);
     };
     share().catch(() => {});
     return () => {
       timer.abort();
-      return cutover.convert({ operation: "MigrationCutover", name });
+      return cutover.convert({ operation: "MigrationCutover", name: shared.name });
     };
   }
 

@@ -187,11 +187,11 @@ export class GuestOwner {
     // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is stopped first.
     const sendsRunning = volumes.length === 1 || drivers.canPause(guestDefinition(guest, namespace));
     const bulk = sendsRunning ? (stop: AbortSignal) => sendVolumes(this.#owned(name), target, stop) : undefined;
-    using _cutover = await departures.begin(name, target, signal, bulk);
+    using cutover = await departures.begin(name, target, signal, bulk);
     this.#owned(name);
     signal.throwIfAborted();
     await beforeStop?.();
-    await this.#end(name, {}, signal);
+    await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
     await sendVolumes(guest, target, signal);
     await this.#release(guest, volumes);
     departures.complete(name);

@@ -3,7 +3,7 @@ import { rfc3339 } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import type { GuestLock, GuestLocks, TransferSlots } from "../runtime/index.ts";
+import { type GuestLock, type GuestLocks, MIGRATION, type TransferSlots } from "../runtime/index.ts";
 import {
   type GuestVolume,
   inspectVolumes,
@@ -98,8 +98,7 @@ export class Removals {
     };
     if (unanswered) await answer(false, "Removing", "the copies are being removed");
     // The copy on the target of a migration is the disk with which the guest will start.
-    if (locks.isHeld(job.spec.guestName, "MigrationTransfer", "MigrationMemory", "MigrationCutover", "Departure"))
-      return;
+    if (locks.isHeld(job.spec.guestName, ...MIGRATION, "Departure")) return;
     const acquire = (operation: "Removal" | "Replication", target?: string) =>
       locks.acquire(job.spec.guestName, { operation, name, target, timeoutMs: LOCK_WITHIN_MS });
     let lock: GuestLock | undefined;

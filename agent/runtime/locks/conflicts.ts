@@ -13,6 +13,7 @@ export const OPERATIONS = {
   Restore: "restore",
   MigrationTransfer: "migration",
   MigrationMemory: "migration",
+  MigrationShutdown: "migration",
   MigrationCutover: "migration",
   Promotion: "change of its mirror role",
   Removal: "removal of replication job",
@@ -39,9 +40,16 @@ type Row = Partial<Record<Exclude<Conflict, "Runs">, readonly Operation[]>>;
 /** These take snapshots of the guest's disks. */
 const READERS = ["Replication", "Mirror", "Snapshot", "Backup"] as const;
 const RESTORES = ["RestoreDownload", "Restore"] as const;
-const MIGRATION = ["MigrationTransfer", "MigrationMemory", "MigrationCutover"] as const;
+/** Slow parts of a cutover, during which the guest still writes. */
+const SHARED_CUTOVER = ["MigrationMemory", "MigrationShutdown"] as const;
+export const MIGRATION = ["MigrationTransfer", ...SHARED_CUTOVER, "MigrationCutover"] as const;
 /** These need the disks for themselves. */
 const EXCLUSIVE = ["Restore", "MigrationCutover", "Promotion"] as const;
+/** Admits only jobs and mirrors, which the cutover can abort. */
+const ONLY_RUNS: Row = {
+  Waits: ["Snapshot", "Backup", "Promotion"],
+  Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
+};
 
 /** By holder, what happens to each request. A request that is not listed runs. */
 const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
@@ -49,17 +57,15 @@ const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
   Lineage: { Waits: ["Restore", "Promotion"], Refused: ["Start", "Lineage"] },
   Replication: { Waits: ["Removal"], Aborts: EXCLUSIVE },
   Mirror: { Waits: ["Mirror", "Removal"], Aborts: EXCLUSIVE },
-  Snapshot: { Waits: ["Snapshot", "MigrationMemory", "Removal", ...EXCLUSIVE] },
-  Backup: { Waits: ["Backup", "MigrationMemory", "Removal", ...EXCLUSIVE] },
+  Snapshot: { Waits: ["Snapshot", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE] },
+  Backup: { Waits: ["Backup", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE] },
   BackupUpload: { Aborts: ["Rewind"] },
   RestoreDownload: { Waits: ["RestoreDownload"], Aborts: ["Start", ...MIGRATION, "Promotion"] },
   Restore: { Waits: [...READERS, ...MIGRATION, "Restore", "Promotion", "Removal"], Refused: ["Start", "Lineage"] },
   MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal"], Aborts: ["Promotion"] },
   // The target gets no further snapshot, so only those may be taken that the next run replaces.
-  MigrationMemory: {
-    Waits: ["Snapshot", "Backup", "Promotion"],
-    Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
-  },
+  MigrationMemory: ONLY_RUNS,
+  MigrationShutdown: ONLY_RUNS,
   MigrationCutover: { Waits: [...READERS, "Promotion"], Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"] },
   Promotion: { Waits: [...READERS, ...MIGRATION, "Promotion", "Removal"], Refused: ["Start", "Lineage", ...RESTORES] },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },

@@ -24,6 +24,7 @@ interface Shown {
 const SHOWN: readonly (readonly [Holder["operation"], string])[] = [
   ["MigrationCutover", "Migrate"],
   ["MigrationMemory", "Migrate"],
+  ["MigrationShutdown", "Migrate"],
   ["MigrationTransfer", "Migrate"],
   ["Restore", "Rollback"],
   ["RestoreDownload", "Rollback"],
