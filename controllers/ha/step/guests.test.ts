@@ -72,3 +72,11 @@ test("rebalanceOnStart waits until the agent has said whether a new guest runs",
   assert.equal(stateWith({ isUnreported: true }), "RequestStart");
   assert.notEqual(stateWith({}), "RequestStart");
 });
+
+test("a stop does not wait forever for a binding that was changed by hand", () => {
+  const stopping: GuestRecord = { ...record, state: "RequestStop", command: { uid: "0.2", action: "Stop" } };
+  const state = initialCrmState({ web: stopping }, { n1: "Online", n2: "Online" }, 0);
+  const rebound = { ...given, guests: { web: { ...web, owner: "n2" } } };
+  const stateAt = (now: number) => crmStep(state, rebound, now, DEFAULT_CRM_PARAMETERS).state.guests.web?.state;
+  assert.deepEqual([stateAt(5000), stateAt(11_000)], ["RequestStop", "Error"]);
+});

@@ -58,7 +58,7 @@ const RULES: Readonly<Record<DecidedState, readonly Rule[]>> = {
     unblockMove,
     moveWhereItBelongs,
   ],
-  RequestStop: [fenceWithNode, waitForNode, onAnswer(stopEnded), freezeForRestart],
+  RequestStop: [fenceWithNode, waitForNode, onAnswer(stopEnded), freezeForRestart, giveUpBoundElsewhere],
   Stopped: [
     fenceWhatShallStop,
     whileOnline(freezeForRestart),
