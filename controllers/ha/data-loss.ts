@@ -11,8 +11,10 @@ import {
   isActiveJob,
   isGuestOf,
   isHalted,
+  nodeOfDisk,
   type ReplicationJob,
   UNKNOWN_TIME,
+  volumesOf,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { longestPause, parseSchedule } from "../../lib/schedule/index.ts";
@@ -21,7 +23,7 @@ import type { GuestRecord, GuestView } from "./step/index.ts";
 
 export const FRESH = "Fresh";
 
-type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil">;
+type Data = Pick<GuestView, "data" | "oldestData" | "wroteUntil" | "leftBehind">;
 
 /** Where data may be. */
 export interface DataPlaces extends Omit<DataSources, "jobs"> {
@@ -52,10 +54,30 @@ export function dataOf(
   const { maxDataAgeSeconds } = spec;
   const accepted = metadata.annotations?.[DATA_LOSS_ANNOTATION];
   if (accepted !== undefined && accepted === status?.command?.uid) return known;
+  const leftBehind = volumeLeftBehind(guest, isShared);
+  if (leftBehind !== undefined) return { ...known, leftBehind, oldestData: Infinity };
   if (maxDataAgeSeconds === undefined) return { ...known, ...limitByPeer(mirror, guest, jobs) };
   const node = guest.status?.lastNodeName ?? status?.nodeName ?? guest.status?.nodeName ?? "";
   const end = Math.min(ranUntil(node, metadata.name), wroteUntil ?? Infinity);
   return { ...known, oldestData: end - maxDataAgeSeconds * 1000 };
+}
+
+/**
+ * A volume that was removed, and added again after the guest had left its node. Only that node has all volumes, and a
+ * start there would roll the others back.
+ */
+function volumeLeftBehind(guest: Guest, isShared: (volume: GuestVolume) => boolean): Data["leftBehind"] {
+  for (const volume of volumesOf(guest)) {
+    const node = nodeOfDisk(guest, volume.name);
+    if (
+      node !== undefined &&
+      node !== guest.status?.lastNodeName &&
+      !isShared(volume) &&
+      volume.ifMissing !== "CreateEmpty"
+    )
+      return { volume: volume.name, node };
+  }
+  return undefined;
 }
 
 /** By this and two periods of its jobs, a copy may be older than that at the peer. */
@@ -113,7 +135,7 @@ function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number
 export function freshness(
   { metadata: { name, namespace }, spec }: HAResource,
   { state, node }: GuestRecord,
-  { data, oldestData = 0 }: Data,
+  { data, oldestData = 0, leftBehind }: Data,
   isOnline: (node: string) => boolean,
   updated: readonly string[],
 ): Finding | undefined {
@@ -126,6 +148,11 @@ export function freshness(
     return { type: FRESH, status, reason, message };
   };
   const isLost = state === "Recovery";
+  if (leftBehind !== undefined && !Object.values(data).some(({ is }) => is === "Newest")) {
+    const { volume, node: holder } = leftBehind;
+    const message = `volume "${volume}" was added again, but its disk is on ${holder}, and the guest has run on ${node} since. Remove it from the spec, move the guest to ${holder}, and add it there`;
+    return finding("False", isLost ? "ConsentNeeded" : "NoCopy", message);
+  }
   const [newest] = copies;
   if (newest === undefined) {
     const waits = isLost ? `it waits for ${node}` : `if ${node} is lost, it waits until ${node} is back`;
@@ -158,7 +185,7 @@ export function freshness(
       : `dates from ${rfc3339(time)}, which is`;
   const isByPeer = spec.maxDataAgeSeconds === undefined && oldestData < Infinity;
   const limit = isByPeer
-    ? "much older than the copy at the second site, where it can be promoted"
+    ? "much older than the copy at the second site (unless a clock was set back), where it can be promoted"
     : "older than spec.maxDataAgeSeconds allows";
   const old = `the newest copy, on ${where}, ${age} ${limit}`;
   const consent = `kubectl quorate consent ${name} -n ${namespace}`;

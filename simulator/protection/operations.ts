@@ -72,8 +72,9 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
     }),
   /** With `seconds`, its manifest is applied again so much later. */
   "operation.delete": (op, world) => deleteObject(op, world, KINDS[String(op.kind)] ?? GUEST_SNAPSHOTS),
+  /** With `name`, one that was removed. */
   "volume.add": (op, world) =>
-    editVolumes(op, world, (volumes) => [...volumes, volumeSpec(newName({ op: "disk" }, world).name)]),
+    editVolumes(op, world, (volumes) => [...volumes, volumeSpec(newName({ ...op, op: "disk" }, world).name)]),
   "volume.grow": (op, world) =>
     editVolumes(op, world, (volumes) =>
       volumes.map((volume) => ({ ...volume, size: `${Number.parseInt(volume.size, 10) + 1}Mi` })),

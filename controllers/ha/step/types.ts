@@ -299,6 +299,8 @@ export interface GuestView {
   readonly data?: Readonly<Record<string, NodeData>>;
   /** It is not recovered from data of before this time. Absent: any will do. */
   readonly oldestData?: number;
+  /** A volume that was added again, and the node that its disk stayed on. */
+  readonly leftBehind?: { readonly volume: string; readonly node: string };
   /** A failed storage ended its work at this time, in milliseconds since the epoch. */
   readonly wroteUntil?: number;
   /** A person wants it recovered on this node, and has accepted the age of the data there. */
