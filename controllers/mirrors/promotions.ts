@@ -118,8 +118,12 @@ function wait(asked: Case): Progress {
     return {
       entry: now(entry, "Preparing", "Preparing", "its disks are made ready", heldOf(record)?.dataTime ?? dataTime),
     };
-  if (isCertain && phase === "Active")
-    return { entry: now(entry, "Completed", "AlreadyPrimary", "this site is its primary") };
+  if (isCertain && phase === "Active") {
+    const risk = isConnected(site, peerOf(site, record))
+      ? ""
+      : ". If the peer was promoted meanwhile, it takes the guest back when it returns, and the writes here become a recovery point";
+    return { entry: now(entry, "Completed", "AlreadyPrimary", `this site is its primary${risk}`) };
+  }
   return promotion.spec.type === "Unplanned" ? seize(asked) : request(asked);
 }
 
