@@ -207,7 +207,9 @@ export class DataRules implements DiskObserver {
     const limit = limitMs(this.#resource(guest));
     if (content === guest.newest && node === this.#guestStatus(guest)?.lastNodeName) return true;
     const at = content?.at ?? 0;
-    return this.#world.time.now - at + 2000 < limit && !this.#world.isFarBehindPeer(guest.name, at);
+    // An explicit limit replaces the comparison with the peer.
+    if (limit < Infinity) return this.#world.time.now - at + 2000 < limit;
+    return !this.#world.isFarBehindPeer(guest.name, at);
   }
 
   #requireRunning(guest: Writer): void {

@@ -53,7 +53,8 @@ export class MirrorRules {
         for (const guest of spec.type === "Unplanned" ? (spec.guestNames ?? []) : []) {
           const record = sites.record(cluster, guest);
           // The confirmation also releases a former primary that has restarted.
-          if (record?.status?.phase !== "Active" || waitsForPeer(record)) this.#falselyConfirmed.add(guest);
+          if (record?.status?.phase !== "Active" || (waitsForPeer(record) && cluster.isAtPeer(guest)))
+            this.#falselyConfirmed.add(guest);
         }
     }
   }
@@ -82,13 +83,14 @@ export class MirrorRules {
       cluster.invariants.violated("status.restored-at-standby", guest, { restore: metadata.name });
   }
 
-  #recordWritten(cluster: World, before: GuestMirror | undefined, { metadata: { name }, status }: GuestMirror): void {
+  #recordWritten(cluster: World, before: GuestMirror | undefined, after: GuestMirror): void {
     const sites = this.#sites;
-    const { phase, role, epoch = 0, nodeNames: [node] = [] } = status ?? {};
+    const { name } = after.metadata;
+    const { phase, role, epoch = 0, nodeNames: [node] = [] } = after.status ?? {};
     const isUnplanned = openPromotions(cluster).some(
       ({ spec }) => spec.type === "Unplanned" && spec.guestNames?.includes(name),
     );
-    if (isUnplanned && waitsForPeer(before)) this.#released.set(name, cluster);
+    if (isUnplanned && waitsForPeer(before) && !waitsForPeer(after)) this.#released.set(name, cluster);
     if (phase === before?.status?.phase && epoch === before?.status?.epoch) return;
     if (this.#released.get(name) === cluster) this.#released.delete(name);
     cluster.env("mirror.phase", { subject: name, role, phase, epoch });

@@ -156,8 +156,10 @@ export class Progress {
     const { guests, time } = sites;
     if (this.#faultAt === time.now) return [];
     // The stop of a guest that hangs lasts until its timeout.
+    const isTimingOut = (guest: string, node: string) =>
+      guests.hangs(guest, node) && sites.record(sites.peerOf(cluster), guest)?.status?.phase === "Stopping";
     const runsAtPeer = (guest: string) =>
-      guests.nodesOf(guest).some((node) => !cluster.nodes.has(node) && !guests.hangs(guest, node));
+      guests.nodesOf(guest).some((node) => !cluster.nodes.has(node) && !isTimingOut(guest, node));
     const hasArrived = (guest: string) => sites.record(cluster, guest)?.status?.phase === "Promoting";
     return openPromotions(cluster).flatMap(({ spec, status }) => {
       const open = (status?.guests ?? []).filter(({ phase }) => phase !== "Failed").map(({ name }) => name);
