@@ -1,14 +1,14 @@
 import { constants, open, statfs } from "node:fs/promises";
+import { FILE_SYSTEM_TYPES } from "./file-system-use.ts";
 import type { Host } from "./host.ts";
 
-/** Types of statfs(2). Both checksum a buffer that the guest may still change during a direct write, and ZFS bypasses its cache. */
-const BTRFS = 0x9123683e;
-const ZFS = 0x2fc12fc1;
+/** Both checksum a buffer that the guest may still change during a direct write, and ZFS bypasses its cache. */
+const UNSAFE = [FILE_SYSTEM_TYPES.btrfs, FILE_SYSTEM_TYPES.zfs];
 
 /** Whether O_DIRECT works on this file and is safe there. */
 export async function suitsDirectIo(host: Host, disk: string): Promise<boolean> {
   const path = host.path(disk);
-  if ([BTRFS, ZFS].includes((await statfs(path)).type)) return false;
+  if (UNSAFE.includes((await statfs(path)).type)) return false;
   try {
     await (await open(path, constants.O_RDONLY | constants.O_DIRECT)).close();
     return true;

@@ -1,7 +1,9 @@
 /** Runs commands and writes files on the host the agent serves. */
 
+export { outermostSubvolumes, readSubvolume, SUBVOLUME_INODE, type Subvolume } from "./btrfs-subvolumes.ts";
 export { BLOCK_BYTES, differingBlocks } from "./differing-blocks.ts";
 export { suitsDirectIo } from "./direct-io.ts";
+export { FILE_SYSTEM_TYPES, fileSystemUse } from "./file-system-use.ts";
 export { backupAt, readWholeFile, removeFile, resolveInRoot, writeFileAtomic } from "./files.ts";
 export { flushDisk } from "./flush-disk.ts";
 export { foldersBehind } from "./folders.ts";

@@ -9,15 +9,13 @@ const TIMEOUT_MS = 30_000;
 export async function folderHealth(
   host: Host,
   path: string,
-  type?: string,
   noteFree?: (bytes: number) => void,
 ): Promise<StorageState> {
   const ask = async (command: string, ...args: string[]) =>
     host.run(command, args, { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
-  const { stdout, stderr, exitCode } = await ask("stat", "-f", "-c", "%T %a %S", "--", path);
+  const { stdout, stderr, exitCode } = await ask("stat", "-f", "-c", "%a %S", "--", path);
   if (exitCode !== 0) return /No such file|Not a directory/.test(stderr) ? "Missing" : "Suspended";
-  const [found, blocks, blockBytes] = stdout.trim().split(" ");
-  if (type !== undefined && found !== type) return "Missing";
+  const [blocks, blockBytes] = stdout.trim().split(" ");
   noteFree?.(Number(blocks) * Number(blockBytes));
   // A file system turns read-only after an error.
   if ((await ask("test", "-w", path)).exitCode !== 0) return "Suspended";

@@ -1,19 +1,20 @@
 import { dirname, relative } from "node:path";
+import type { StorageState } from "../../../crds/index.ts";
 import { classify, QuorateError, type Reason } from "../../../lib/errors.ts";
-import type { Host } from "../../host/index.ts";
+import {
+  FILE_SYSTEM_TYPES,
+  fileSystemUse,
+  type Host,
+  outermostSubvolumes,
+  readSubvolume,
+  SUBVOLUME_INODE,
+  type Subvolume,
+} from "../../host/index.ts";
 import { DISK_FILE } from "../disk-file.ts";
+import { FULL_BELOW_BYTES } from "../health.ts";
 
 /** A snapshot waits until all that was written to its subvolume is on the disk. */
 const TIMEOUT_MS = 300_000;
-/** Of the top folder of every subvolume. */
-const SUBVOLUME_INODE = "256";
-
-export interface Subvolume {
-  readonly uuid: string;
-  /** The uuid of the snapshot that it was received from. Only a receive that came to its end sets it. */
-  readonly receivedUuid: string | undefined;
-  readonly isReadOnly: boolean;
-}
 
 /** `btrfs` of one host. All paths are absolute. Every failure is a QuorateError with a reason that says what to do. */
 export class BtrfsCli {
@@ -25,13 +26,20 @@ export class BtrfsCli {
 
   /** The size of the file system. An empty mountpoint must not look like an empty storage. @throws QuorateError StorageMissing */
   async requireFileSystem(path: string): Promise<number> {
-    const { stdout } = await this.host.run("stat", ["-f", "-c", "%T %b %S", "--", path], {
-      timeoutMs: TIMEOUT_MS,
-      exitCodes: [0, 1],
-    });
-    const [type, blocks, blockBytes] = stdout.trim().split(" ");
-    if (type === "btrfs") return Number(blocks) * Number(blockBytes);
+    const use = await fileSystemUse(this.host, path).catch(() => undefined);
+    if (use?.type === FILE_SYSTEM_TYPES.btrfs) return use.bytes;
     throw new QuorateError("StorageMissing", `${path} is not a folder in a btrfs on this host; create or mount it`);
+  }
+
+  /** See `StorageDriver.health`. */
+  async health(path: string, noteFree?: (bytes: number) => void): Promise<StorageState> {
+    const use = await fileSystemUse(this.host, path).catch(() => "Suspended" as const);
+    if (use === "Suspended") return use;
+    if (use?.type !== FILE_SYSTEM_TYPES.btrfs) return "Missing";
+    noteFree?.(use.freeBytes);
+    // Btrfs turns read-only after an error.
+    if (!use.isWritable) return "Suspended";
+    return use.freeBytes < FULL_BELOW_BYTES ? "Full" : "Available";
   }
 
   async create(path: string): Promise<void> {
@@ -58,8 +66,8 @@ export class BtrfsCli {
 
   /** With the path itself if it is one, the innermost first. */
   async #subvolumesIn(path: string, reach: "Outermost" | "All"): Promise<string[]> {
-    const tests = ["-type", "d", "-inum", SUBVOLUME_INODE];
-    const search = reach === "All" ? ["-depth", ...tests] : [...tests, "-prune"];
+    if (reach === "Outermost") return outermostSubvolumes(this.host, path);
+    const search = ["-depth", "-type", "d", "-inum", String(SUBVOLUME_INODE)];
     return (await this.#run("find", path, ...search, "-print0")).split("\0").filter(Boolean);
   }
 
@@ -124,12 +132,8 @@ export class BtrfsCli {
     return Number(exclusive) + Number(shared);
   }
 
-  async show(path: string): Promise<Subvolume> {
-    const text = await this.#run("btrfs", "subvolume", "show", path);
-    const [, uuid] = /^\s+UUID:\s+([-0-9a-f]{36})$/m.exec(text) ?? [];
-    const [, receivedUuid] = /^\s+Received UUID:\s+([-0-9a-f]{36})$/m.exec(text) ?? [];
-    if (uuid === undefined) throw new QuorateError("StorageFailed", `btrfs subvolume show ${path} names no UUID`);
-    return { uuid, receivedUuid, isReadOnly: /^\s+Flags:.*readonly/m.test(text) };
+  show(path: string): Promise<Subvolume> {
+    return readSubvolume(this.host, path);
   }
 
   /** Whether the subvolume has a disk, and nothing but plain files and folders. A link or a device could lead a guest to data of the host. */
@@ -173,13 +177,6 @@ export class BtrfsCli {
     } finally {
       await this.destroy(scratch);
     }
-  }
-
-  /** The transactions in which a subvolume was made, and in which it last changed. A snapshot of it may count as a change. */
-  async generations(path: string): Promise<{ made: number; changed: number }> {
-    const shown = await this.#run("btrfs", "subvolume", "show", path);
-    const number = (name: string) => Number(new RegExp(`^\\s*${name}:\\s+(\\d+)$`, "m").exec(shown)?.[1]);
-    return { made: number("Gen at creation"), changed: number("Generation") };
   }
 
   /** Returns when all changes of the file system would outlast a power cut. */

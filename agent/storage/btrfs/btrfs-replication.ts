@@ -59,11 +59,9 @@ export class BtrfsReplication implements ReplicationStorage {
     const newest = versions.at(-1);
     if (newest === undefined || !versions.some((version) => version.id === since.id)) return false;
     await btrfs.sync(volume.live);
-    const [live, last] = await Promise.all(
-      [volume.live, volume.version(newest.name)].map((path) => btrfs.generations(path)),
-    );
+    const [live, last] = await Promise.all([volume.live, volume.version(newest.name)].map((path) => btrfs.show(path)));
     // A snapshot is made as its transaction ends, so each later write has a higher generation.
-    if (live === undefined || last === undefined || !(live.changed <= last.made)) return false;
+    if (live === undefined || last === undefined || !(live.changed <= last.created)) return false;
     return newest.id === since.id || this.isSame(id, since, newest);
   }
 

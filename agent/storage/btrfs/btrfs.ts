@@ -7,7 +7,6 @@ import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState }
 import type { FileSystem } from "../file-system.ts";
 import { marksOfTakeOver } from "../guarantee.ts";
 import { requireGuest } from "../guest-mark.ts";
-import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId } from "../names.ts";
 import { BtrfsCli } from "./btrfs-cli.ts";
 import { makeFileSystem, removeUnusedImages } from "./btrfs-images.ts";
@@ -132,7 +131,7 @@ export class BtrfsStorage implements StorageDriver {
   }
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
-    return folderHealth(this.#btrfs.host, this.#path, "btrfs", noteFree);
+    return this.#btrfs.health(this.#path, noteFree);
   }
 
   space(): Promise<PoolSpace> {

@@ -94,7 +94,7 @@ export class DirectoryStorage implements StorageDriver {
   }
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
-    return folderHealth(this.#host, this.#path, undefined, noteFree);
+    return folderHealth(this.#host, this.#path, noteFree);
   }
 
   async space(): Promise<PoolSpace> {

@@ -1,0 +1,65 @@
+/** Reads subvolumes of btrfs without starting a process. The calls run in the thread pool, because they may wait for the disk. */
+import { constants, lstat, open, readdir } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+import koffi from "koffi";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Host } from "./host.ts";
+
+/** Of the top folder of every subvolume. */
+export const SUBVOLUME_INODE = 256;
+/** From linux/btrfs.h. The first fails on a folder that is no subvolume. */
+const GET_FLAGS = { request: 0x8008_9419, bytes: 8 };
+const GET_INFO = { request: 0x81f8_943c, bytes: 504 };
+const OFFSET = { generation: 280, uuid: 296, receivedUuid: 328, otransid: 352 };
+const READ_ONLY = 2n;
+
+const ioctl = promisify(koffi.load("libc.so.6").func("int ioctl(int fd, unsigned long request, void *argument)").async);
+
+export interface Subvolume {
+  readonly uuid: string;
+  /** The uuid of the snapshot that it was received from. Only a receive that came to its end sets it. */
+  readonly receivedUuid: string | undefined;
+  readonly isReadOnly: boolean;
+  /** The transaction in which it was created. */
+  readonly created: bigint;
+  /** The last committed transaction that changed it. A snapshot of it may count as a change. */
+  readonly changed: bigint;
+}
+
+/** @throws QuorateError StorageFailed */
+export async function readSubvolume(host: Host, path: string): Promise<Subvolume> {
+  try {
+    await using folder = await open(host.path(path), constants.O_RDONLY | constants.O_DIRECTORY);
+    const ask = async ({ request, bytes }: typeof GET_INFO) => {
+      const answer = Buffer.alloc(bytes);
+      if ((await ioctl(folder.fd, request, answer)) !== 0) throw new Error("btrfs does not report it as one");
+      return answer;
+    };
+    const [flags, info] = [await ask(GET_FLAGS), await ask(GET_INFO)];
+    const uuidAt = (at: number) =>
+      info.toString("hex", at, at + 16).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    const received = uuidAt(OFFSET.receivedUuid);
+    return {
+      uuid: uuidAt(OFFSET.uuid),
+      receivedUuid: /^[-0]+$/.test(received) ? undefined : received,
+      isReadOnly: (flags.readBigUInt64LE() & READ_ONLY) !== 0n,
+      created: info.readBigUInt64LE(OFFSET.otransid),
+      changed: info.readBigUInt64LE(OFFSET.generation),
+    };
+  } catch (cause) {
+    throw new QuorateError("StorageFailed", `cannot read the subvolume ${path}: ${classify(cause).message}`, { cause });
+  }
+}
+
+/** The path if it is a subvolume, or else the subvolumes below it that are inside no other. Follows no link. */
+export async function outermostSubvolumes(host: Host, path: string): Promise<string[]> {
+  const own = join(host.path(dirname(path)), basename(path));
+  const entry = await lstat(own);
+  if (!entry.isDirectory()) return [];
+  if (entry.ino === SUBVOLUME_INODE) return [path];
+  const found: string[] = [];
+  for (const child of await readdir(own, { withFileTypes: true }))
+    if (child.isDirectory()) found.push(...(await outermostSubvolumes(host, `${path}/${child.name}`)));
+  return found;
+}
