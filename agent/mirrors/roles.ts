@@ -38,7 +38,8 @@ export async function release(held: readonly Held[], parts: MirrorParts): Promis
   const ends = [];
   for (const { volume, state } of own) {
     const [{ replication }, newest] = [driverOf(parts, volume), state.versions.at(-1)];
-    if (newest === undefined || (await replication.isUnchanged?.(volume, newest)) !== true) break;
+    const [now] = (await replication.observe?.([volume])) ?? [];
+    if (newest === undefined || !now?.isUnchanged || now.state.versions.at(-1)?.id !== newest.id) break;
     ends.push({ volume, replication, newest });
   }
   if (ends.length < own.length || new Set(ends.map(({ newest }) => newest.name)).size > 1)

@@ -5,12 +5,6 @@
 import type { VolumeState } from "../storage/index.ts";
 import { planVolume } from "./planner.ts";
 
-/** Whether a volume on the target lacks a snapshot of another. Only then is it worth inspecting the source. */
-export function hasAddedVolume(copies: readonly VolumeState[]): boolean {
-  const names = copies.flatMap(({ versions }) => versions.map(({ name }) => name));
-  return copies.some((copy) => copy.exists && names.some((name) => !has(copy, name)));
-}
-
 /** For a copy without a common snapshot: whether it was added after the base of another volume of the same guest. */
 export function isAddedAfterBase(
   copy: VolumeState,
@@ -21,10 +15,7 @@ export function isAddedAfterBase(
   if (copy.replicaOf === undefined && copy.guest === undefined) return false;
   return copies.some((other, i) => {
     const plan = disks[i] && other.guest === copy.guest ? planVolume(disks[i], other) : undefined;
-    return plan?.kind === "incremental" && !has(copy, plan.base.name);
+    const base = plan?.kind === "incremental" ? other.versions.find(({ id }) => id === plan.base.id) : undefined;
+    return base !== undefined && !copy.versions.some(({ name }) => name === base.name);
   });
-}
-
-function has({ versions }: VolumeState, name: string): boolean {
-  return versions.some((version) => version.name === name);
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
+import { ManualClock } from "../../kube/testing/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
 import { LONG } from "../../lib/testing/long.ts";
 import type { Host } from "../host/index.ts";
@@ -7,10 +8,13 @@ import { type GuestVolume, snapshotName, stampOfRun } from "../storage/index.ts"
 import { anyStorage, anyZfs, underTest, zfsFiles } from "../storage/testing/under-test.ts";
 import type { ReplicationRequest } from "./request.ts";
 import { replicate } from "./run.ts";
+import { Survey } from "./survey.ts";
 import {
   checksum,
+  commandsOf,
   diskOf,
   failed,
+  isUnchanged,
   keptOn,
   scribble,
   shell,
@@ -19,6 +23,7 @@ import {
   TwoNodes,
   volumeRef,
 } from "./testing/index.ts";
+import { IntervalJobs } from "./testing/interval-jobs.ts";
 
 const { skip } = anyStorage;
 const MIB = 1024 * 1024;
@@ -242,19 +247,7 @@ test("a run costs the same number of commands, however many snapshots of others 
 
 /** How many commands a run takes on the source. */
 async function commands(): Promise<number> {
-  let count = 0;
-  const { host } = lab.n1.machine;
-  const original = host.run;
-  host.run = (...args) => {
-    count += 1;
-    return original.apply(host, args);
-  };
-  try {
-    assert.equal(reasonOf(await run()), "Succeeded");
-  } finally {
-    host.run = original;
-  }
-  return count;
+  return (await commandsOf([lab.n1], async () => succeeded(await run()))).length;
 }
 
 function clockOf(): Clock {
@@ -298,13 +291,68 @@ test("a disk is unchanged across the snapshot of another job, unless that has ne
   };
   const first = await snapshot(0);
   await snapshot(1);
-  assert.equal(await storage.isUnchanged?.(root, first), true);
+  assert.equal(await isUnchanged(lab.n1, root, first), true);
   await scribble(lab.n1, root, { mib: 1 });
   const changed = await snapshot(2);
-  assert.deepEqual(
-    [await storage.isUnchanged?.(root, first), await storage.isUnchanged?.(root, changed)],
-    [false, true],
-  );
+  assert.deepEqual([await isUnchanged(lab.n1, root, first), await isUnchanged(lab.n1, root, changed)], [false, true]);
   await storage.discard(root, `${vmid}-2`, [changed]);
-  assert.equal(await storage.isUnchanged?.(root, first), false, "the snapshot with the new data is gone");
+  assert.equal(await isUnchanged(lab.n1, root, first), false, "the snapshot with the new data is gone");
+});
+
+test("idle guests share one observation of their storage in each interval, and a write ends that for its guest", {
+  skip,
+}, async () => {
+  const clock = new ManualClock();
+  const jobs = new IntervalJobs(lab, clock, 5);
+  const volumes = [root, volumeRef("root", ++vmid), volumeRef("root", ++vmid)];
+  const copyOf = async (volume: GuestVolume) =>
+    (await lab.n2.storage.inspect([volume]))[0]?.versions.at(-1) ?? assert.fail();
+  // Each job begins in another second.
+  for (const volume of volumes) {
+    if (volume !== root) await lab.n1.storage.ensureVolume(volume, { sizeBytes: 4 * MIB });
+    await lab.n1.storage.replication?.stamp(volume, stampOfRun(1, clock.wallMs()));
+    jobs.add(volume);
+    await jobs.pass(1);
+  }
+  // The snapshot of a second job is compared with the copy's only once.
+  await lab.n1.storage.replication?.snapshot([root], snapshotName(`${root.vmid}-1`, 0, new Set()), `${root.vmid}-1`);
+  await jobs.pass(10);
+  const before = await Promise.all(volumes.map(copyOf));
+  const commands = await commandsOf([lab.n1], () => jobs.pass(5));
+  // ZFS must write its open transaction group before it is asked.
+  assert.equal(commands.length, underTest.name === "btrfs" ? 1 : 2, commands.join("\n"));
+  for (const [i, volume] of volumes.entries()) {
+    const { name, stamp } = await copyOf(volume);
+    assert.equal(name, before[i]?.name);
+    assert.equal(Date.parse(stamp?.dataTime ?? "") - Date.parse(before[i]?.stamp?.dataTime ?? ""), 5_000);
+  }
+  await shell(lab.n1, `printf x | dd of=${diskOf(root)} bs=1 seek=3000000 conv=notrunc,nocreat status=none`);
+  await jobs.pass(5);
+  const after = await Promise.all(volumes.map(copyOf));
+  assert.deepEqual(
+    after.map(({ name }, i) => name === before[i]?.name),
+    [false, true, true],
+  );
+  assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
+});
+
+test("a shared observation dates a copy by its own time, and never makes it final", { skip }, async () => {
+  const clock = new ManualClock();
+  await lab.n1.storage.replication?.stamp(root, stampOfRun(1, clock.wallMs()));
+  const next = async (survey?: Survey, atRest = false) => {
+    await clock.advance(5_000);
+    const request = { job: `${vmid}-0`, source: "n1", target: "n2", volumes: [root], skipsUnchanged: true };
+    const parts = { ...lab.parts(lab.n1, lab.n2), clock, survey, isAtRest: async () => atRest };
+    const { bytes, createdAt } = succeeded(await replicate(request, parts));
+    return { bytes, createdAt, stamp: (await lab.n2.storage.inspect([root]))[0]?.versions.at(-1)?.stamp };
+  };
+  await next();
+  const survey = new Survey(clock, [root]);
+  const observed = await next(survey);
+  await scribble(lab.n1, root, { mib: 1 });
+  const late = await next(survey);
+  assert.deepEqual([late.bytes, late.createdAt, late.stamp], [0, observed.createdAt, observed.stamp]);
+  const last = await next(survey, true);
+  assert.deepEqual([last.bytes > 0, last.stamp?.final], [true, true]);
+  assert.equal(await checksum(lab.n2, root), await checksum(lab.n1, root));
 });

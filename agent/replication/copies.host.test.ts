@@ -11,6 +11,7 @@ import { replicate } from "./run.ts";
 import {
   checksum,
   failed,
+  isUnchanged,
   keptOn,
   scribble,
   shell,
@@ -123,7 +124,7 @@ for (const written of ["nothing", "between the runs", "after the runs"])
       succeeded(await replicate(request, { ...lab.parts(n1, lab.node(target)), isAtRest: async () => true }));
       // On zfs-fuse this leaves a reservation, which must hinder neither a receive nor a branch.
       const newest = (await n1.storage.inspect([root]))[0]?.versions.at(-1) ?? assert.fail();
-      assert.equal(await n1.storage.replication?.isUnchanged?.(root, newest), true);
+      assert.equal(await isUnchanged(n1, root, newest), true);
       // As if somebody had started the guest by hand.
       if (written === ["between the runs", "after the runs"][number]) await scribble(n1, root, { mib: 1 });
     }

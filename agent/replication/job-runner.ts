@@ -305,7 +305,7 @@ export class JobRunner {
     const base = running(job, startedMs);
     // Somebody waits for this run, or it is the job's first: from now on there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const isQuiet = this.#pace.begins(job, guest, isAnnounced || how.isLast);
+    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || how.isLast);
     if (isAnnounced) await this.#write(job, base);
     const display = new RunDisplay(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -314,11 +314,13 @@ export class JobRunner {
     let result: ReplicationResult;
     try {
       const parts = await this.#options.parts(targetOf(job), guest);
+      const request = this.#requestOf(job, guest, how);
       result = await replicate(
-        this.#requestOf(job, guest, how),
+        request,
         {
           ...parts,
           clock,
+          survey,
           record: async (success, lines) => {
             await display.end();
             if (isQuiet && !display.wasShown) return;
@@ -331,6 +333,7 @@ export class JobRunner {
         },
         signal,
       );
+      if (result.outcome === "Succeeded") this.#pace.succeeded(job, result.bytes === 0 ? request.volumes : undefined);
     } catch (error) {
       const { reason, class: errorClass, message } = classify(error);
       const line = `${new Date(clock.wallMs()).toISOString()} failed: ${reason}: ${message}`;

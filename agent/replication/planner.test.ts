@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { fc } from "../../lib/testing/properties.ts";
 import { ANY_NODE, type Version, type VolumeState } from "../storage/index.ts";
 import { toldVersion } from "../storage/testing/told-version.ts";
-import { hasAddedVolume, isAddedAfterBase } from "./added-volumes.ts";
+import { isAddedAfterBase } from "./added-volumes.ts";
 import { leftovers, newestCompleteSet, planCleanup, planVolume, stepsOf } from "./planner.ts";
 
 const id = { vmid: 100, volume: "root" };
@@ -616,6 +616,4 @@ test("a copy without a common snapshot is obsolete only if it is younger than th
   assert.equal(isObsolete({ ...replica("2"), guest: "other" }), false, "of another guest");
   assert.equal(isObsolete(replica("1", "2")), false, "it existed at the base");
   assert.equal(isObsolete(replica("2"), replica("2")), false, "no volume has a base");
-  assert.equal(hasAddedVolume([replica("1", "2"), replica("2")]), true);
-  assert.equal(hasAddedVolume([replica("1", "2"), replica("1", "2"), absent]), false);
 });

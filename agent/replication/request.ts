@@ -6,6 +6,7 @@ import type { Host } from "../host/index.ts";
 import type { GuestVolume, JobId, StorageDriver } from "../storage/index.ts";
 import type { Retention } from "./planner.ts";
 import type { Progress } from "./progress.ts";
+import type { Survey } from "./survey.ts";
 import type { ReplicationTarget } from "./target.ts";
 
 /** The task of a run. */
@@ -47,6 +48,8 @@ export interface ReplicationParts {
   readonly isAtRest?: () => Promise<boolean>;
   /** Whether a live migration copies its memory. Its target gets no snapshot that is taken meanwhile. */
   readonly isMigrating?: () => boolean;
+  /** With `skipsUnchanged`: it is asked before the run observes the disks itself. */
+  readonly survey?: Survey | undefined;
   /** Records the success in the status, with the log so far. Nothing old is removed before this has resolved. */
   readonly record: (success: ReplicationSuccess, log: readonly string[]) => Promise<void>;
   /** Called every two seconds at most. */

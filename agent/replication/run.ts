@@ -3,12 +3,13 @@ import { type Clock, systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { takeSet } from "../snapshots/index.ts";
 import {
+  byStorage,
   type GuestVolume,
   inspectVolumes,
-  isOwnerId,
   isUserId,
   jobVmid,
   nextStamp,
+  type Observed,
   type Others,
   type Stamp,
   type StorageDriver,
@@ -17,7 +18,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { hasAddedVolume, isAddedAfterBase } from "./added-volumes.ts";
+import { hasConsent, inTheWay } from "./in-the-way.ts";
 import {
   type ConflictReason,
   epochOn,
@@ -29,7 +30,7 @@ import {
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SourceTurns } from "./source-turns.ts";
-import { confirmUnchanged } from "./unchanged.ts";
+import { type Current, confirmable, hasContentOf } from "./unchanged.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 /**
@@ -73,16 +74,32 @@ function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]
   return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
 }
 
-const IN_THE_WAY: readonly ConflictReason[] = [
-  "NameTaken",
-  "NoCommonBase",
-  "Diverged",
-  "TargetNewer",
-  "TargetModified",
-];
+/** The copies still have all data until the time of the stamp. */
+interface Unchanged {
+  readonly kind: "Unchanged";
+  readonly disks: readonly VolumeState[];
+  readonly current: readonly Current[];
+  readonly stamp: Stamp;
+}
+
+/** The run has made its snapshots. */
+interface Made {
+  readonly kind: "Made";
+  readonly disks: readonly VolumeState[];
+  readonly volumes: readonly VolumeRun[];
+  readonly name: string;
+}
+
+interface InTheWay {
+  readonly kind: "InTheWay";
+  readonly reasons: readonly (ConflictReason | undefined)[];
+}
 
 class Run {
   readonly #turns: SourceTurns;
+  readonly #startedMs: number;
+  /** Lets other runs remove the versions that this one was going to send. */
+  #endUse = () => {};
   #consistency: ReplicationSuccess["consistency"];
   readonly #request: ReplicationRequest;
   readonly #parts: ReplicationParts;
@@ -101,6 +118,7 @@ class Run {
     this.#turns = SourceTurns.of(parts.host, jobVmid(request.job));
     this.#signal = signal;
     this.#clock = parts.clock ?? systemClock;
+    this.#startedMs = this.#clock.elapsedMs();
     const { source, target, nodes, mayHave, retention = { source: 1, target: 1 } } = request;
     this.#retention = retention;
     this.#others = {
@@ -110,32 +128,51 @@ class Run {
   }
 
   async execute(): Promise<ReplicationSuccess> {
-    const { job, source, target } = this.#request;
+    const { job, source, target, volumes } = this.#request;
     this.#log.add(`job ${job} from ${source} to ${target}`);
-    const startedMs = this.#clock.elapsedMs();
-    const before = await this.#target();
-    const confirmed = this.#request.skipsUnchanged ? await this.#confirm(before, startedMs) : undefined;
-    if (confirmed !== undefined) return confirmed;
-    const whole = newestCompleteSet(before)?.name;
-    let endUse = () => {};
-    const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
-    let volumes: VolumeRun[] = [];
-    let name = "";
-    let disks: VolumeState[] = [];
-    try {
-      await this.#turns.take(async () => {
-        disks = await this.#inspect();
-        volumes = this.#plan(disks, before);
-        endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
-        for (const volume of volumes) await volume.prepare();
-        name = await this.#snapshot(volumes, await this.#stamp(disks));
-        const now = await this.#inspect();
-        for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
-      });
-      for (const volume of volumes) sent.push(await volume.send());
-    } finally {
-      endUse();
+    if (volumes.length === 0)
+      throw new QuorateError("NothingToReplicate", `job ${job}: the guest has no volume to replicate`);
+    return this.#update(true).finally(() => this.#endUse());
+  }
+
+  async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
+    const copies = await this.#parts.target.describe(this.#request.volumes);
+    const begun = (await this.#surveyed(copies)) ?? (await this.#turns.take(() => this.#begin(copies, maySetAside)));
+    if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
+    if (begun.kind === "Made") return this.#send(begun);
+    await this.#setAside(begun);
+    return this.#update(false);
+  }
+
+  /** Inspects the source once, for all decisions of the run. */
+  async #begin(copies: readonly VolumeState[], maySetAside: boolean): Promise<Unchanged | Made | InTheWay> {
+    const disks = await this.#inspect();
+    const reasons = maySetAside ? inTheWay(this.#request, disks, copies) : [];
+    if (reasons.some((reason) => reason !== undefined)) {
+      // The target must not lose its copy to a run that is refused for another reason.
+      this.#plan(
+        disks,
+        copies.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
+      );
+      return { kind: "InTheWay", reasons };
     }
+    // The storage is asked even about a final copy: somebody may have started the guest by hand, which no run counts.
+    const stamp = this.#request.skipsUnchanged ? await this.#stamp(disks) : undefined;
+    const unchanged = stamp && (await this.#unchanged(disks, copies, stamp, () => this.#observe()));
+    if (unchanged !== undefined) return unchanged;
+    const volumes = this.#plan(disks, copies);
+    this.#endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
+    for (const volume of volumes) await volume.prepare();
+    const name = await this.#snapshot(volumes, await this.#stamp(disks));
+    const [now, whole] = [await this.#inspect(), newestCompleteSet(copies)?.name];
+    for (const [i, volume] of volumes.entries()) await volume.made(now[i], name, whole);
+    return { kind: "Made", disks, volumes, name };
+  }
+
+  async #send({ disks, volumes, name }: Made): Promise<ReplicationSuccess> {
+    const sent: Awaited<ReturnType<VolumeRun["send"]>>[] = [];
+    for (const volume of volumes) sent.push(await volume.send());
+    this.#endUse();
     const after = await this.#verify(volumes);
     const bytes = sent.reduce((sum, volume) => sum + volume.bytes, 0);
     const success: ReplicationSuccess = {
@@ -144,19 +181,20 @@ class Run {
       consistency: this.#consistency,
       volumes: sent.map(({ createdAt: _, ...volume }) => volume),
       bytes,
-      durationSeconds: (this.#clock.elapsedMs() - startedMs) / 1000,
+      durationSeconds: this.#seconds(),
       ...missingOn(after, disks),
     };
-    this.#log.add(`${name} is on ${target}: ${bytes} bytes in ${success.durationSeconds} s`);
+    this.#log.add(`${name} is on ${this.#request.target}: ${bytes} bytes in ${success.durationSeconds} s`);
     await this.#parts.record(success, this.#log.lines);
     // The data are safe now. If the clean-up fails, the next run does it.
     await this.#tidy(volumes, after);
     return success;
   }
 
-  async #stamp(disks: readonly VolumeState[]): Promise<Stamp | undefined> {
+  /** @param observedMs when the disks were observed, if that was before this call */
+  async #stamp(disks: readonly VolumeState[], observedMs?: number): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
-    const wallMs = this.#clock.wallMs();
+    const wallMs = observedMs ?? this.#clock.wallMs();
     const [stamp, { mirror, job }] = [nextStamp(disks, { atRest, wallMs }), this.#request];
     if (mirror === undefined) return stamp;
     if (stamp === undefined || disks.some(({ replicaOf }) => replicaOf !== undefined))
@@ -169,51 +207,66 @@ class Run {
     );
   }
 
-  async #confirm(copies: readonly VolumeState[], startedMs: number): Promise<ReplicationSuccess | undefined> {
-    const disks = await this.#inspect();
-    const stamp = await this.#stamp(disks);
-    const compared = this.#request.volumes.map((ref, i) => {
-      return { ref, storage: this.#driver(ref).replication, disk: disks[i], copy: copies[i] };
-    });
-    const confirmed = stamp && (await confirmUnchanged(this.#request, this.#parts, compared, stamp));
-    if (confirmed === undefined) return undefined;
-    const durationSeconds = (this.#clock.elapsedMs() - startedMs) / 1000;
-    const success = { ...confirmed, durationSeconds, ...missingOn(copies, disks) };
-    this.#log.add(`nothing was written since ${success.snapshot}, which ${this.#request.target} has`);
+  /** Uses the observation that idle guests share. It may be older than this run, so the stamp gets its time. */
+  async #surveyed(copies: readonly VolumeState[]): Promise<Unchanged | undefined> {
+    const { skipsUnchanged, volumes } = this.#request;
+    if (!skipsUnchanged || hasConsent(this.#request)) return undefined;
+    const surveyed = await this.#parts.survey?.of(volumes, (ref) => this.#driver(ref).replication);
+    if (surveyed === undefined) return undefined;
+    const disks = surveyed.disks.map(({ state }) => state);
+    const stamp = await this.#stamp(disks, surveyed.wallMs);
+    if (stamp === undefined) return undefined;
+    const stamps = copies.map(({ versions }) => versions.at(-1)?.stamp);
+    // The guest may have written and stopped since the survey, so only a later observation makes a copy final.
+    if (stamp.final && stamps.some((old) => old?.final !== true)) return undefined;
+    if (stamps.some((old) => Date.parse(old?.dataTime ?? "") > surveyed.wallMs)) return undefined;
+    return this.#unchanged(disks, copies, stamp, async () => surveyed.disks);
+  }
+
+  /** @param observe must show all writes until the time of the stamp */
+  async #unchanged(
+    disks: readonly VolumeState[],
+    copies: readonly VolumeState[],
+    stamp: Stamp,
+    observe: () => Promise<readonly (Observed | undefined)[]>,
+  ): Promise<Unchanged | undefined> {
+    const current = confirmable(this.#request, disks, copies, stamp);
+    if (current === undefined) return undefined;
+    const observed = await observe();
+    for (const [i, { ref, last }] of current.entries()) {
+      const source = { host: this.#parts.host, job: this.#request.job, storage: this.#driver(ref).replication };
+      if (observed[i] === undefined || !(await hasContentOf(source, observed[i], last))) return undefined;
+    }
+    return { kind: "Unchanged", disks, current, stamp };
+  }
+
+  #observe(): Promise<(Observed | undefined)[]> {
+    return byStorage(this.#request.volumes, (first, all) => this.#driver(first).replication?.observe?.(all));
+  }
+
+  async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
+    const { job, target } = this.#request;
+    for (const { ref, last } of current) await this.#parts.target.confirm(job, ref, last, stamp);
+    const success: ReplicationSuccess = {
+      snapshot: current[0]?.last.name ?? "",
+      createdAt: Date.parse(stamp.dataTime) / 1000,
+      volumes: current.map(({ ref, last }) => ({ volume: ref.volume, kind: "incremental", id: last.id, bytes: 0 })),
+      bytes: 0,
+      durationSeconds: this.#seconds(),
+      ...missingOn(copies, disks),
+    };
+    this.#log.add(`nothing was written since ${success.snapshot}, which ${target} has`);
     await this.#parts.record(success, this.#log.lines);
     return success;
   }
 
-  /** The volumes on the target. Those that are in the way are set aside first, if a person has consented to that for this target, or they are obsolete. */
-  async #target(): Promise<VolumeState[]> {
-    const { job, volumes, target, settings, mirror } = this.#request;
-    if (volumes.length === 0)
-      throw new QuorateError("NothingToReplicate", `job ${job}: the guest has no volume to replicate`);
-    const there = await this.#parts.target.describe(volumes);
-    const hasConsent = settings?.setAsideOnNodeName === target;
-    // A node that was away while its site was the standby may have nothing in common with the promoted disks.
-    const isOfStandby = ({ replicaOf }: VolumeState) => mirror === undefined && isOwnerId(replicaOf);
-    if (!hasConsent && !there.some(isOfStandby) && !hasAddedVolume(there)) return there;
-    const here = await this.#inspect();
-    const reasons = there.map((copy, i) => {
-      const plan = here[i] && planVolume(here[i], copy);
-      if (plan?.kind !== "conflict") return undefined;
-      const isObsolete =
-        (plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === here[i]?.guest) ||
-        (["NoCommonBase", "NameTaken"].includes(plan.reason) && isAddedAfterBase(copy, here, there));
-      return isObsolete || (hasConsent && IN_THE_WAY.includes(plan.reason)) ? plan.reason : undefined;
-    });
-    // The target must not lose its copy to a run that is refused for another reason.
-    this.#plan(
-      here,
-      there.map((copy, i) => (reasons[i] === undefined ? copy : { ...copy, exists: false, versions: [] })),
-    );
+  async #setAside({ reasons }: InTheWay): Promise<void> {
+    const { job, volumes, target } = this.#request;
     for (const [i, ref] of volumes.entries()) {
       if (reasons[i] === undefined) continue;
       const kept = await this.#parts.target.setAside(job, ref);
       this.#log.add(`${ref.volume}: ${reasons[i]}; what ${target} had is kept there as ${kept}`);
     }
-    return this.#parts.target.describe(volumes);
   }
 
   /** Checks both sides first. Problems are found before anything is changed and before the guest is quiesced. */
@@ -314,6 +367,10 @@ class Run {
 
   #untidy(error: unknown): void {
     this.#log.add(`old snapshots of job ${this.#request.job} remain: ${classify(error).message}`);
+  }
+
+  #seconds(): number {
+    return (this.#clock.elapsedMs() - this.#startedMs) / 1000;
   }
 
   #inspect(): Promise<VolumeState[]> {

@@ -35,7 +35,7 @@ const REPLICATION: Effects<ReplicationStorage> = {
   discard: ({ vmid }) => ({ vmid, snapshots: {} }),
   stamp: ({ vmid }, stamp, version) => ({ vmid, ...(version && { snapshots: { stamp } }) }),
   ...all(ofVolume, "becomeCopy", "rollBack", "branchOff", "finishBranch", "setAside", "remove"),
-  ...all(null, "atomicSnapshots", "isUnchanged", "isSame", "send", "receive", "positionOf", "failure"),
+  ...all(null, "atomicSnapshots", "observe", "isSame", "send", "receive", "positionOf", "failure"),
   ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release", "usedBytes"),
 };
 const BRANCHES: Effects<KeptBranches> = {

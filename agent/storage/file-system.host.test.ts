@@ -3,7 +3,15 @@ import { after, before, describe, it } from "node:test";
 import { systemClock } from "../../lib/clock.ts";
 import { compare } from "../recovery-points/compare.ts";
 import { replicate, SourceTurns } from "../replication/index.ts";
-import { FIRST_CONTAINER, shell, succeeded, type TestNode, TwoNodes, volumeRef } from "../replication/testing/index.ts";
+import {
+  FIRST_CONTAINER,
+  isUnchanged,
+  shell,
+  succeeded,
+  type TestNode,
+  TwoNodes,
+  volumeRef,
+} from "../replication/testing/index.ts";
 import { ConsistentSets } from "../snapshots/index.ts";
 import { type FileSystem, type GuestVolume, openScratch, removeScratch, stampOfRun } from "./index.ts";
 import { FILE_SYSTEM, IN_KERNEL, listing, makeArchive, OTHER_MAP, ROOT } from "./testing/file-systems.ts";
@@ -198,7 +206,7 @@ describe("a replicated file system", anyStorage, () => {
     const before = await newest(lab.n1);
     await inside(lab.n1, path, "chmod 600 etc/a..b");
     const { name } = await setsOn(lab.n1).take("backup", [volume], { quiesce: async () => async () => {} });
-    assert.equal(await lab.n1.storage.replication?.isUnchanged?.(volume, before), false);
+    assert.equal(await isUnchanged(lab.n1, volume, before), false);
     assert.notEqual((await run(lab.n1, lab.n2)).bytes, 0);
     await setsOn(lab.n1).release([volume], name);
   });

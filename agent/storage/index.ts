@@ -31,9 +31,17 @@ export {
   volumeName,
 } from "./names.ts";
 export type { OpenStorage } from "./registry.ts";
-export type { Arrival, Command, Receiving, ReplicationStorage, Step, StreamOf } from "./replication-storage.ts";
+export type {
+  Arrival,
+  Command,
+  Observed,
+  Receiving,
+  ReplicationStorage,
+  Step,
+  StreamOf,
+} from "./replication-storage.ts";
 export { openScratch, removeScratch } from "./scratch.ts";
 export { asStamp, nextStamp, type Stamp, stampOfRun, stampOfSalvaged } from "./stamp.ts";
-export { inspectVolumes, Storages } from "./storages.ts";
+export { byStorage, inspectVolumes, Storages } from "./storages.ts";
 export { latestSet, usableSet } from "./usable-set.ts";
 export { ANY_NODE, type CopyMark, isVersionId, type Version, type VersionRef } from "./version.ts";

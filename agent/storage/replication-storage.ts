@@ -2,6 +2,7 @@ import type { QuorateError } from "../../lib/errors.ts";
 import type { JobId, VolumeId } from "./names.ts";
 import type { Stamp } from "./stamp.ts";
 import type { CopyMark, Version, VersionRef } from "./version.ts";
+import type { VolumeState } from "./volume-state.ts";
 
 /** A command and its arguments: never a shell string. */
 export interface Command {
@@ -70,6 +71,12 @@ export interface Receiving {
   discard(): Promise<void>;
 }
 
+export interface Observed {
+  readonly state: VolumeState;
+  /** The disk is known to have the content of the last of `state.versions`. */
+  readonly isUnchanged: boolean;
+}
+
 /** The operations that a storage needs for replication, as source and as target. */
 export interface ReplicationStorage {
   /** False when snapshots of several volumes are made one after the other. Then the guest must be paused meanwhile. */
@@ -84,8 +91,11 @@ export interface ReplicationStorage {
   /** Turns a guest's own disk into this job's copy. No guest may use it. Errors: `TargetModified`, if it is known to have more than `newest`. */
   becomeCopy(id: VolumeId, job: JobId, newest: VersionRef): Promise<void>;
 
-  /** Whether a guest's own disk is known to have the content of this version, with all that was written until this call. Absent: never known. */
-  isUnchanged?(id: VolumeId, since: VersionRef): Promise<boolean>;
+  /**
+   * One answer for each of the guests' own disks, with all that was written until this call. The number of commands does not grow with the
+   * number of disks. Absent: no disk is ever known to be unchanged.
+   */
+  observe?(ids: readonly VolumeId[]): Promise<Observed[]>;
 
   /** Whether two versions are known to have the same content. `later` was made after `earlier`. Absent: never known. */
   isSame?(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean>;

@@ -76,10 +76,17 @@ export async function inspectVolumes(
   volumes: readonly VolumeRef[],
   driverOf: (volume: VolumeRef) => StorageDriver,
 ): Promise<VolumeState[]> {
+  const states = await byStorage(volumes, (first, all) => driverOf(first).inspect(all));
+  return volumes.map((id, i) => states[i] ?? { id, exists: false, versions: [] });
+}
+
+/** One answer for each volume, in their order. @param ask answers for all volumes of one storage */
+export async function byStorage<T>(
+  volumes: readonly VolumeRef[],
+  ask: (first: VolumeRef, all: readonly VolumeRef[]) => Promise<readonly T[]> | undefined,
+): Promise<(T | undefined)[]> {
   const groups = [...Map.groupBy(volumes, ({ storage }) => storage).values()];
-  const states = await Promise.all(
-    groups.map((group) => (group[0] === undefined ? [] : driverOf(group[0]).inspect(group))),
-  );
-  const found = new Map(groups.flatMap((group, g) => group.map((ref, i) => [ref, states[g]?.[i]] as const)));
-  return volumes.map((ref) => found.get(ref) ?? { id: ref, exists: false, versions: [] });
+  const answers = await Promise.all(groups.map((group) => group[0] && ask(group[0], group)));
+  const found = new Map(groups.flatMap((group, g) => group.map((ref, i) => [ref, answers[g]?.[i]] as const)));
+  return volumes.map((ref) => found.get(ref));
 }

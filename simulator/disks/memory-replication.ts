@@ -7,10 +7,12 @@ import {
   type JobId,
   makerOf,
   marked,
+  type Observed,
   type Receiving,
   type ReplicationStorage,
   type Stamp,
   type Step,
+  type StorageDriver,
   type StreamOf,
   type Version,
   type VersionRef,
@@ -24,8 +26,10 @@ import type { PoolAccess } from "./pool-access.ts";
 /** Snapshots and streams of `MemoryStorage`. */
 export class MemoryReplication implements ReplicationStorage {
   readonly #access: PoolAccess;
+  readonly #volumes: Pick<StorageDriver, "inspect">;
 
-  constructor(access: PoolAccess) {
+  constructor(access: PoolAccess, volumes: Pick<StorageDriver, "inspect">) {
+    this.#volumes = volumes;
     this.#access = access;
   }
 
@@ -47,9 +51,9 @@ export class MemoryReplication implements ReplicationStorage {
     (version === undefined ? volume : snapshotOf(volume, version)).stamp = stamp;
   }
 
-  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
-    const { content, snapshots } = (await this.#access.read()).get(id);
-    return snapshots.some((snapshot) => snapshot.id === since.id && snapshot.content === content);
+  async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
+    const states = await this.#volumes.inspect(ids);
+    return states.map((state) => ({ state, isUnchanged: state.versions.length > 0 && state.writtenBytes === 0 }));
   }
 
   async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {

@@ -35,7 +35,7 @@ export class MemoryStorage implements StorageDriver {
 
   constructor(access: PoolAccess) {
     this.#access = access;
-    this.replication = new MemoryReplication(access);
+    this.replication = new MemoryReplication(access, this);
     this.snapshots = new MemorySnapshots(access);
     this.branches = keptBranches(access, this.snapshots);
   }

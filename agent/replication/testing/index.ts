@@ -3,7 +3,7 @@ import type { ClusterStorage } from "../../../crds/index.ts";
 import { systemClock } from "../../../lib/clock.ts";
 import { processLog } from "../../../lib/log.ts";
 import type { TlsIdentity } from "../../peer/index.ts";
-import type { GuestVolume, KeptBranch, StorageDriver, VolumeId } from "../../storage/index.ts";
+import type { GuestVolume, KeptBranch, StorageDriver, VersionRef, VolumeId } from "../../storage/index.ts";
 import type { StorageHost } from "../../storage/testing/index.ts";
 import { openStorage } from "../../storage/testing/open-storage.ts";
 import { underTest } from "../../storage/testing/under-test.ts";
@@ -11,6 +11,7 @@ import type { ReplicationParts } from "../index.ts";
 import type { ReplicationResult } from "../request.ts";
 import { startTransferServer, TransferClient, type TransferServer, type Verdict } from "../transfer/index.ts";
 import { testAuthority } from "../transfer/testing/index.ts";
+import { hasContentOf } from "../unchanged.ts";
 
 const TIMEOUT_MS = 600_000;
 /** Guests from this vmid on are containers. */
@@ -195,6 +196,35 @@ export async function keptOn(node: TestNode, vmid: number): Promise<(KeptBranch 
 export async function snapshots(node: TestNode, id: VolumeId): Promise<string[]> {
   const [state] = await node.storage.inspect([id]);
   return state?.versions.map(({ name }) => name) ?? [];
+}
+
+/** Whether a run would find that the disk has the content of this version. */
+export async function isUnchanged({ machine, storage }: TestNode, id: VolumeId, since: VersionRef): Promise<boolean> {
+  const [observed] = (await storage.replication?.observe?.([id])) ?? [];
+  const source = { host: machine.host, job: "", storage: storage.replication };
+  return hasContentOf(source, observed ?? assert.fail("the storage observes nothing"), since);
+}
+
+/** The commands that the agents of these nodes start during the work, each as `NODE COMMAND ARGUMENTS`. */
+export async function commandsOf(nodes: readonly TestNode[], work: () => Promise<unknown>): Promise<string[]> {
+  const lines: string[] = [];
+  using restore = new DisposableStack();
+  for (const { name, machine } of nodes) {
+    const { host } = machine;
+    const { run, spawn } = host;
+    const note = (command: string, args: readonly string[]) => lines.push([name, command, ...args].join(" "));
+    host.run = (command, args, options) => {
+      note(command, args);
+      return run(command, args, options);
+    };
+    host.spawn = (command, args, options) => {
+      note(command, args);
+      return spawn(command, args, options);
+    };
+    restore.defer(() => void Object.assign(host, { run, spawn }));
+  }
+  await work();
+  return lines;
 }
 
 export function succeeded(result: ReplicationResult): Extract<ReplicationResult, { outcome: "Succeeded" }> {

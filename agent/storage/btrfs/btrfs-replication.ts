@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { QuorateError } from "../../../lib/errors.ts";
+import type { VolumeState } from "../driver.ts";
 import { checkedJob, checkedMaker, type JobId, makerOf, type VolumeId } from "../names.ts";
-import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import type { Command, Observed, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
 import type { Stamp } from "../stamp.ts";
 import type { CopyMark, VersionRef } from "../version.ts";
 import { type BtrfsCli, btrfsFailure } from "./btrfs-cli.ts";
@@ -52,17 +53,18 @@ export class BtrfsReplication implements ReplicationStorage {
     });
   }
 
-  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
+  async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
     const btrfs = this.#btrfs;
-    const volume = this.#volume(id);
-    const { versions = [] } = (await volume.read()) ?? {};
-    const newest = versions.at(-1);
-    if (newest === undefined || !versions.some((version) => version.id === since.id)) return false;
-    await btrfs.sync(volume.live);
-    const [live, last] = await Promise.all([volume.live, volume.version(newest.name)].map((path) => btrfs.show(path)));
-    // A snapshot is made as its transaction ends, so each later write has a higher generation.
-    if (live === undefined || last === undefined || !(live.changed <= last.created)) return false;
-    return newest.id === since.id || this.isSame(id, since, newest);
+    const states = await Promise.all(ids.map((id) => this.#volume(id).state()));
+    await btrfs.sync(this.#path);
+    const observe = async (state: VolumeState) => {
+      const [volume, newest] = [this.#volume(state.id), state.versions.at(-1)];
+      if (newest === undefined || state.replicaOf !== undefined) return { state, isUnchanged: false };
+      const [live, last] = [await btrfs.show(volume.live), await btrfs.show(volume.version(newest.name))];
+      // A snapshot is made as its transaction ends, so each later write has a higher generation.
+      return { state, isUnchanged: live.changed <= last.created };
+    };
+    return Promise.all(states.map(observe));
   }
 
   async isSame(id: VolumeId, earlier: VersionRef, later: VersionRef): Promise<boolean> {

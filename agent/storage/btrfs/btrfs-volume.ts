@@ -93,6 +93,14 @@ export class BtrfsVolume {
     return undefined;
   }
 
+  async state(): Promise<VolumeState> {
+    const [{ id }, record] = [this, await this.read()];
+    if (record === undefined) return { id, exists: false, versions: [] };
+    const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...said } = record;
+    const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
+    return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
+  }
+
   /** @throws QuorateError DataMissing */
   async require(): Promise<VolumeRecord> {
     const record = await this.read();

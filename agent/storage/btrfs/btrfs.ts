@@ -139,15 +139,7 @@ export class BtrfsStorage implements StorageDriver {
   }
 
   inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
-    return Promise.all(
-      ids.map(async (id) => {
-        const record = await this.#volume(id).read();
-        if (record === undefined) return { id, exists: false, versions: [] };
-        const { next: _next, endedLive: _ended, incomingFrom: _from, image: _image, stamp, ...said } = record;
-        const own = stamp !== undefined && said.replicaOf === undefined && { stamp };
-        return { ...said, ...own, id, exists: true, versions: versionsOf(id, record) };
-      }),
-    );
+    return Promise.all(ids.map((id) => this.#volume(id).state()));
   }
 
   async list(): Promise<FoundVolume[]> {

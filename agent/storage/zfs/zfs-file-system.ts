@@ -30,9 +30,10 @@ export function mountpointOf(dataset: string): string {
 }
 
 /** What was written through a mapping is only in the page cache, which neither a snapshot nor `zpool sync` looks at. Does nothing to a disk. */
-export async function flushPages(host: Host, dataset: string): Promise<void> {
-  if (await host.folders.isThere(mountpointOf(dataset)))
-    await host.run("sync", ["--file-system", "--", mountpointOf(dataset)], { timeoutMs: 300_000 });
+export async function flushPages(host: Host, ...datasets: readonly string[]): Promise<void> {
+  const mounted: string[] = [];
+  for (const path of datasets.map(mountpointOf)) if (await host.folders.isThere(path)) mounted.push(path);
+  if (mounted.length > 0) await host.run("sync", ["--file-system", "--", ...mounted], { timeoutMs: 300_000 });
 }
 
 /** @throws QuorateError NameTaken, if the dataset is the disk of a guest. One that other software made, or a copy, may not say what it is. */

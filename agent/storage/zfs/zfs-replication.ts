@@ -1,7 +1,7 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { StorageDriver, VolumeState } from "../driver.ts";
 import { checkedJob, checkedMaker, type JobId, snapshotJob, type VolumeId } from "../names.ts";
-import type { Command, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
+import type { Command, Observed, Receiving, ReplicationStorage, Step, StreamOf } from "../replication-storage.ts";
 import type { Stamp } from "../stamp.ts";
 import type { CopyMark, Version, VersionRef } from "../version.ts";
 import { requireVersion, type ZfsBranches } from "./zfs-branches.ts";
@@ -21,8 +21,8 @@ import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
 import { checkedToken, dropPartial, positionOf } from "./zfs-resume.ts";
-import { localOf, versionsOf } from "./zfs-state.ts";
-import { isEmptyStream, isReservationWhole } from "./zfs-unchanged.ts";
+import { localOf, stateOf, versionsOf } from "./zfs-state.ts";
+import { isEmptyStream, readChanges } from "./zfs-unchanged.ts";
 
 /** Without `-L`, large blocks are split. The volume that they came from would then refuse a difference on the way back. */
 const SEND_FLAGS = { Compressed: ["-c", "-L"], Raw: ["-w"], LargeBlocks: ["-L"] };
@@ -61,7 +61,7 @@ export class ZfsReplication implements ReplicationStorage {
   async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
     for (const id of ids) checkedJob(job, id.vmid);
     if (snapshotJob(name) !== job) throw notOurs(`snapshot ${JSON.stringify(name)} is not named after job ${job}`);
-    for (const id of ids) await this.#flush(id);
+    await this.#flush(ids);
     const snapshots = ids.map((id) => `${this.#of(id)}@${name}`);
     const options = asOptions(stampSetting(stamp));
     if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...options, ...snapshots);
@@ -76,21 +76,14 @@ export class ZfsReplication implements ReplicationStorage {
     else await this.#zfs.set(name, undefined, stampSetting(stamp));
   }
 
-  async isUnchanged(id: VolumeId, since: VersionRef): Promise<boolean> {
-    const before = await this.#inspect(id);
-    const newest = before.versions.at(-1);
-    if (newest === undefined || before.writtenBytes) return false;
-    const { openZfs } = await this.#zfs.features();
-    await this.#flush(id);
-    // The open transaction group is not counted yet.
-    if (openZfs) await this.#zfs.syncPool(this.#dataset);
-    else if (!(await isReservationWhole(this.#zfs, this.#of(id)))) return false;
-    const { versions, writtenBytes } = await this.#inspect(id);
-    const index = versions.findIndex((version) => version.id === since.id);
-    if (index === -1) return false;
-    if (openZfs) return writtenBytes === 0 && versions.slice(index + 1).every((later) => later.writtenBytes === 0);
-    // A snapshot that was made meanwhile has renewed the reservation.
-    return versions.at(-1)?.id === newest.id && (newest.id === since.id || this.isSame(id, since, newest));
+  async observe(ids: readonly VolumeId[]): Promise<Observed[]> {
+    await this.#flush(ids);
+    const datasets = ids.map((id) => this.#of(id));
+    const { known, unchanged } = await readChanges(this.#zfs, this.#dataset, datasets);
+    return ids.map((id) => {
+      const state = stateOf(id, this.#of(id), known);
+      return { state, isUnchanged: state.versions.length > 0 && unchanged.has(this.#of(id)) };
+    });
   }
 
   /** `written` would not do: a received snapshot may have blocks of its own, even if its stream was empty. */
@@ -255,12 +248,18 @@ export class ZfsReplication implements ReplicationStorage {
     return zfsFailure(error);
   }
 
+  /** Brings all confirmed writes into the next snapshot. */
+  async #flush(ids: readonly VolumeId[]): Promise<void> {
+    const datasets = ids.map((id) => this.#of(id));
+    for (const dataset of datasets) await this.#replay(dataset);
+    await flushPages(this.#host, ...datasets);
+  }
+
   /**
-   * Brings all confirmed writes into the next snapshot. After a crash, the last ones are only in the intent log, which ZFS replays when the
-   * dataset is opened. A boot does not open the file system of a container, or what is encrypted.
+   * After a crash, the last writes are only in the intent log, which ZFS replays when the dataset is opened. A boot does not open the file
+   * system of a container, or what is encrypted.
    */
-  async #flush(id: VolumeId): Promise<void> {
-    const dataset = this.#of(id);
+  async #replay(dataset: string): Promise<void> {
     const replayed = replayedOn.get(this.#host) ?? new Set();
     const own = replayed.has(dataset) ? undefined : await this.#zfs.own(dataset);
     const wasInUse = own && localOf(own, "readonly") !== "on" && localOf(own, REPLICA_PROPERTY) === undefined;
@@ -270,7 +269,6 @@ export class ZfsReplication implements ReplicationStorage {
       await this.#formatOf(own).open(dataset, own, "Writable");
     }
     replayedOn.set(this.#host, replayed.add(dataset));
-    await flushPages(this.#host, dataset);
   }
 
   async #dropPartial(id: VolumeId): Promise<void> {

@@ -1,26 +1,46 @@
-/** Finds out that nothing was written, where the property `written` does not say so. Any doubt or failure counts as a change. */
+/** Finds out that nothing was written. Any doubt or failure counts as a change. */
 import type { Host } from "../../host/index.ts";
-import type { ZfsCli } from "./zfs-cli.ts";
+import type { Properties, ZfsCli } from "./zfs-cli.ts";
 
 /** Any size would do. A snapshot needs as much free space. */
 const RESERVED_BYTES = 1024;
 
+interface Changes {
+  /** Of the datasets and their snapshots. */
+  readonly known: ReadonlyMap<string, Properties>;
+  /** The datasets that have nothing that their newest snapshot lacks. */
+  readonly unchanged: ReadonlySet<string>;
+}
+
+/** Two commands for any number of datasets below `storage`. The first writes the open transaction group, which ZFS does not count yet. */
+export async function readChanges(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
+  if (!(await zfs.features()).openZfs) return readReservations(zfs, storage, datasets);
+  await zfs.syncPool(storage);
+  const known = await zfs.properties(datasets);
+  return { known, unchanged: new Set(datasets.filter((name) => known.get(name)?.get("written")?.value === "0")) };
+}
+
 /**
- * Whether a dataset has nothing that its newest snapshot lacks, on userland ZFS. Each block that is written after a snapshot uses up the dataset's
- * `refreservation`, and any change writes at least the root block. So a dataset without a reservation is given a tiny one.
+ * Userland ZFS has no property `written`. But each block that is written after a snapshot uses up the dataset's `refreservation`, and any change
+ * writes at least the root block. So a dataset without a reservation is given a tiny one.
  */
-export async function isReservationWhole(zfs: ZfsCli, dataset: string): Promise<boolean> {
-  const read = () => zfs.numbers(dataset, "refreservation", "usedbyrefreservation");
-  try {
-    const [before = 0, unusedBefore] = await read();
-    if (unusedBefore !== before) return false;
-    // There is no `zpool sync`. But this returns only when the open transaction group is written, and so counted.
-    await zfs.change("set", `refreservation=${before || RESERVED_BYTES}`, dataset);
-    const [reserved = 0, unused] = await read();
-    return reserved > 0 && unused === reserved;
-  } catch {
-    return false;
-  }
+async function readReservations(zfs: ZfsCli, storage: string, datasets: readonly string[]): Promise<Changes> {
+  const read = () => zfs.properties(datasets, ["refreservation", "usedbyrefreservation"]);
+  const change = (...args: string[]) =>
+    zfs.change(...args).then(
+      () => true,
+      () => false,
+    );
+  // There is no `zpool sync` either. This removes a property that is never set, and returns when the transaction group is written.
+  const isSynced = await change("inherit", "dev.quorate:sync", storage);
+  let known = await read();
+  const bytes = (name: string, property: string) => Number(known.get(name)?.get(property)?.value);
+  const without = datasets.filter((name) => bytes(name, "refreservation") === 0);
+  for (const name of without) await change("set", `refreservation=${RESERVED_BYTES}`, name);
+  if (without.length > 0) known = await read();
+  const isWhole = (name: string) =>
+    bytes(name, "refreservation") > 0 && bytes(name, "usedbyrefreservation") === bytes(name, "refreservation");
+  return { known, unchanged: new Set(isSynced ? datasets.filter(isWhole) : []) };
 }
 
 const RECORD_BYTES = 312;

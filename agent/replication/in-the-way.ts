@@ -1,0 +1,35 @@
+/** Decides which copies a run sets aside before it sends their volumes in full. Pure. */
+import { isOwnerId, type VolumeState } from "../storage/index.ts";
+import { isAddedAfterBase } from "./added-volumes.ts";
+import { type ConflictReason, planVolume } from "./planner.ts";
+import type { ReplicationRequest } from "./request.ts";
+
+const WITH_CONSENT: readonly ConflictReason[] = [
+  "NameTaken",
+  "NoCommonBase",
+  "Diverged",
+  "TargetNewer",
+  "TargetModified",
+];
+
+export function hasConsent({ settings, target }: ReplicationRequest): boolean {
+  return settings?.setAsideOnNodeName === target;
+}
+
+/** For each copy, its conflict if it is obsolete, or if a person has consented to setting it aside. */
+export function inTheWay(
+  request: ReplicationRequest,
+  disks: readonly VolumeState[],
+  copies: readonly VolumeState[],
+): (ConflictReason | undefined)[] {
+  // A node that was away while its site was the standby may have nothing in common with the promoted disks.
+  const isOfStandby = ({ replicaOf }: VolumeState) => request.mirror === undefined && isOwnerId(replicaOf);
+  return copies.map((copy, i) => {
+    const plan = disks[i] && planVolume(disks[i], copy);
+    if (plan?.kind !== "conflict") return undefined;
+    const isObsolete =
+      (plan.reason === "NoCommonBase" && isOfStandby(copy) && copy.guest === disks[i]?.guest) ||
+      (["NoCommonBase", "NameTaken"].includes(plan.reason) && isAddedAfterBase(copy, disks, copies));
+    return isObsolete || (hasConsent(request) && WITH_CONSENT.includes(plan.reason)) ? plan.reason : undefined;
+  });
+}
