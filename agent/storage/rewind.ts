@@ -6,7 +6,7 @@ import type { VolumeId } from "./names.ts";
 /** Interrupts the readers of a guest's snapshots, until the result is disposed. Undefined if there are none. */
 export type InterruptReaders = (vmid: number) => Promise<Disposable | undefined>;
 
-/** The driver, whose changes that rename a volume are repeated without its readers if it was busy. @param driver a plain object */
+/** The driver, whose changes that rename a volume are repeated without its readers if it was busy. */
 export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): StorageDriver {
   const repeated =
     <A extends unknown[], R>(change: (id: VolumeId, ...args: A) => Promise<R>) =>
@@ -17,15 +17,23 @@ export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): 
         return await change(id, ...args);
       });
   const { replication, branches } = driver;
-  return {
-    ...driver,
+  return replacing(driver, {
     ...(replication && {
-      replication: {
-        ...replication,
-        branchOff: repeated(replication.branchOff),
-        setAside: repeated(replication.setAside),
-      },
+      replication: replacing(replication, {
+        branchOff: repeated(replication.branchOff.bind(replication)),
+        setAside: repeated(replication.setAside.bind(replication)),
+      }),
     }),
-    ...(branches && { branches: { ...branches, replace: repeated(branches.replace) } }),
-  };
+    ...(branches && { branches: replacing(branches, { replace: repeated(branches.replace.bind(branches)) }) }),
+  });
+}
+
+/** A spread would lose the methods of a class. */
+function replacing<T extends object>(target: T, members: Partial<T>): T {
+  return new Proxy(target, {
+    get(_, name) {
+      const member: unknown = Reflect.get(Object.hasOwn(members, name) ? members : target, name);
+      return typeof member === "function" ? member.bind(target) : member;
+    },
+  });
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Cluster, Guest } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import type { StorageDriver } from "./driver.ts";
 import { Storages } from "./storages.ts";
@@ -44,6 +45,26 @@ describe("the storages of a cluster on a node", () => {
       storages.localVolumes(guest).map(({ volume }) => volume),
       ["on-tank", "on-fast", "on-half"],
     );
+  });
+
+  it("repeat a rename without the readers that kept the volume busy, also with no listener for changes", async () => {
+    using host = new FakeHost();
+    class Busy {
+      #tries = 0;
+      async branchOff() {}
+      async setAside() {
+        if (++this.#tries === 1) throw new QuorateError("Locked", "busy");
+        return "kept";
+      }
+      async usedBytes() {
+        return this.#tries;
+      }
+    }
+    const drivers = { Btrfs: () => ({ replication: new Busy() }) as unknown as StorageDriver };
+    const interruptReaders = async () => new DisposableStack();
+    const storages = new Storages({ host, node: "n1", cluster: () => cluster, drivers, interruptReaders });
+    const [{ replication } = {}, id] = [storages.of("trees"), { vmid: 100, volume: "root" }];
+    assert.deepEqual([await replication?.setAside(id, 0), await replication?.usedBytes?.(id)], ["kept", 2]);
   });
 
   it("may be of a driver that nobody else knows of", () => {

@@ -32,8 +32,8 @@ export class Storages {
       return undefined;
     const { host, drivers = STORAGE_DRIVERS, interruptReaders } = this.#options;
     const driver = named(drivers, storage.type)?.(host, storage);
-    if (driver === undefined || (this.#listener ?? interruptReaders) === undefined) return driver;
-    const watched = withChanges(driver, this.#listener ?? (() => {}));
+    if (driver === undefined) return undefined;
+    const watched = this.#listener ? withChanges(driver, this.#listener) : driver;
     return interruptReaders ? withRewind(watched, interruptReaders) : watched;
   }
 
