@@ -245,6 +245,16 @@ test("a run costs the same number of commands, however many snapshots of others 
   assert.equal(await commands(), before);
 });
 
+test("a run of one volume starts a fixed number of commands on both nodes together", { skip }, async () => {
+  await lab.n1.storage.replication?.stamp(root, stampOfRun(1, systemClock.wallMs()));
+  for (const _ of ["full", "incremental"]) succeeded(await run());
+  await scribble(lab.n1, root, { mib: 1 });
+  // The consent must not cost another inspection.
+  const lines = await commandsOf([lab.n1, lab.n2], async () => succeeded(await runWith({ setAsideOnNodeName: "n2" })));
+  const most = { btrfs: 8, "zfs-fuse": 20, zfs: 21, zvol: 21 }[underTest.name];
+  assert.ok(lines.length <= most, lines.join("\n"));
+});
+
 /** How many commands a run takes on the source. */
 async function commands(): Promise<number> {
   return (await commandsOf([lab.n1], async () => succeeded(await run()))).length;

@@ -317,7 +317,7 @@ class Run {
 
   /** @returns the name of the snapshots */
   async #snapshot(volumes: readonly VolumeRun[], stamp: Stamp | undefined): Promise<string> {
-    const { job, sparesGuest } = this.#request;
+    const { job, sparesGuest, mirror, target } = this.#request;
     const taken = new Set(volumes.flatMap((volume) => volume.names));
     const name = snapshotName(job, this.#clock.wallMs(), taken);
     const { host, quiesce } = this.#parts;
@@ -330,6 +330,8 @@ class Run {
       inspect,
       quiesce,
       stamp,
+      // Other jobs send what is marked, so a set of several is marked only when it is complete.
+      newestOn: mirror === undefined && volumes.length === 1 ? target : undefined,
       sparesGuest,
       signal: this.#signal,
     });

@@ -18,6 +18,8 @@ export interface SetOrder {
   readonly inspect: () => Promise<VolumeState[]>;
   readonly quiesce: (level: "Freeze" | "Pause") => Promise<ReleaseHold>;
   readonly stamp?: Stamp | undefined;
+  /** See `ReplicationStorage.snapshot`. */
+  readonly newestOn?: string | undefined;
   /** Where one snapshot shows one moment, the guest is not even frozen. */
   readonly sparesGuest?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -50,6 +52,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
         name,
         owner,
         order.stamp,
+        order.newestOn,
       );
   } finally {
     const held = await letGo().catch(async (error: unknown) => {

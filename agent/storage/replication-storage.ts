@@ -82,8 +82,11 @@ export interface ReplicationStorage {
   /** False when snapshots of several volumes are made one after the other. Then the guest must be paused meanwhile. */
   atomicSnapshots(): Promise<boolean>;
 
-  /** Makes a version of each volume, all with the same name. With `atomicSnapshots`, they show the same moment. */
-  snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void>;
+  /**
+   * Makes a version of each volume, all with the same name. With `atomicSnapshots`, they show the same moment.
+   * @param newestOn a node for which `mark` will be called next. The storage may set that mark at once, if it saves a command
+   */
+  snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void>;
 
   /** Replaces or removes the stamp of a version, or without one that of the disk. On a copy, the latter takes effect with `activate`. */
   stamp(id: VolumeId, stamp: Stamp | undefined, version?: VersionRef): Promise<void>;

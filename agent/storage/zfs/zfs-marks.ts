@@ -13,6 +13,10 @@ export function stampSetting(stamp: Stamp | undefined): Settings {
   return stamp === undefined ? {} : { [STAMP_PROPERTY]: JSON.stringify(stamp) };
 }
 
+export function markSetting(nodes: readonly string[]): Settings {
+  return nodes.length === 0 ? {} : { [NEWEST_ON_PROPERTY]: nodes.join(",") };
+}
+
 /** The commands, in their order, that make the marks true on the snapshots of a dataset. */
 export function markCommands(dataset: string, versions: readonly Version[], marks: readonly CopyMark[]): string[][] {
   return marked(versions, marks).map(({ version: { name }, newestOn }) =>

@@ -1,11 +1,13 @@
 import { classify, QuorateError } from "../../../lib/errors.ts";
+import { marked } from "../guarantee.ts";
 import { checkedJob, checkedMaker, checkedUid, type VolumeId } from "../names.ts";
 import type { Arrival, Receiving, StreamOf } from "../replication-storage.ts";
+import type { Version } from "../version.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import { AUTO_SNAPSHOT_PROPERTY, asOptions, GUEST_PROPERTY, type Properties, REPLICA_PROPERTY } from "./zfs-cli.ts";
 import { isFileSystem } from "./zfs-file-system.ts";
 import type { ZfsFormat } from "./zfs-formats.ts";
-import { markCommands, stampSetting } from "./zfs-marks.ts";
+import { markCommands, markSetting, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { dropPartial, partialOf } from "./zfs-resume.ts";
@@ -117,7 +119,7 @@ export class ZfsReceiver {
 
   /** Turns the received dataset into the job's copy. */
   async #finish(id: VolumeId, dataset: string, to: string, arrival: Arrival, format: ZfsFormat): Promise<void> {
-    const { job, guest, marks = [], stamp } = arrival;
+    const { job, guest } = arrival;
     const { zfs, holds } = this.#parts;
     checkedJob(job, id.vmid);
     const properties = await zfs.properties([dataset]);
@@ -130,10 +132,13 @@ export class ZfsReceiver {
     requireNothingOfItsOwn(dataset, properties);
     const own = properties.get(dataset);
     requireType(dataset, own, format.type);
-    await zfs.set(`${dataset}@${received.name}`, undefined, stampSetting(stamp));
-    // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
-    if (received.job !== undefined) await holds.hold(received.job, `${dataset}@${received.name}`);
-    for (const command of markCommands(dataset, versions, marks)) await zfs.change(...command);
+    // Side by side, they can share a transaction group.
+    const outcomes = await Promise.allSettled([
+      this.#label(dataset, versions, received, arrival),
+      // Uses the hold of the job that made the snapshot. Any job that later removes the snapshot also releases that hold.
+      received.job !== undefined && holds.hold(received.job, `${dataset}@${received.name}`),
+    ]);
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     // A difference has found its file system closed.
     if (format.isFileSystem && own !== undefined && dataset !== this.#of(id)) await format.close(dataset, own);
     await zfs.set(dataset, own, {
@@ -142,6 +147,17 @@ export class ZfsReceiver {
       [REPLICA_PROPERTY]: job,
       ...(guest === undefined ? {} : { [GUEST_PROPERTY]: checkedUid(guest) }),
     });
+  }
+
+  /** Stores the stamp together with the marks of the received version, and only then moves other marks. */
+  async #label(dataset: string, versions: readonly Version[], received: Version, { marks = [], stamp }: Arrival) {
+    const { zfs } = this.#parts;
+    const { newestOn = [] } = marked(versions, marks).find(({ version }) => version === received) ?? {};
+    await zfs.set(`${dataset}@${received.name}`, undefined, { ...stampSetting(stamp), ...markSetting(newestOn) });
+    const now = versions.map((version) =>
+      version === received && newestOn.length > 0 ? { ...version, newestOn } : version,
+    );
+    for (const command of markCommands(dataset, now, marks)) await zfs.change(...command);
   }
 
   #of(id: VolumeId): string {

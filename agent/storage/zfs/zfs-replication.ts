@@ -16,7 +16,7 @@ import {
 } from "./zfs-cli.ts";
 import { flushPages } from "./zfs-file-system.ts";
 import type { ZfsHolds } from "./zfs-holds.ts";
-import { markCommands, stampSetting } from "./zfs-marks.ts";
+import { markCommands, markSetting, stampSetting } from "./zfs-marks.ts";
 import { datasetOf, stagedOf } from "./zfs-names.ts";
 import type { ZfsParts } from "./zfs-parts.ts";
 import { ZfsReceiver } from "./zfs-receive.ts";
@@ -58,12 +58,12 @@ export class ZfsReplication implements ReplicationStorage {
     return (await this.#zfs.features()).atomicSnapshots;
   }
 
-  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp): Promise<void> {
+  async snapshot(ids: readonly VolumeId[], name: string, job: JobId, stamp?: Stamp, newestOn?: string): Promise<void> {
     for (const id of ids) checkedJob(job, id.vmid);
     if (snapshotJob(name) !== job) throw notOurs(`snapshot ${JSON.stringify(name)} is not named after job ${job}`);
     await this.#flush(ids);
     const snapshots = ids.map((id) => `${this.#of(id)}@${name}`);
-    const options = asOptions(stampSetting(stamp));
+    const options = asOptions({ ...stampSetting(stamp), ...markSetting(newestOn === undefined ? [] : [newestOn]) });
     if (await this.atomicSnapshots()) await this.#zfs.change("snapshot", ...options, ...snapshots);
     else for (const snapshot of snapshots) await this.#zfs.change("snapshot", ...options, snapshot);
   }

@@ -317,3 +317,35 @@ test("what is busy for a moment is tried again on userland ZFS, and refused at o
   await renames(userland);
   assert.equal(userland.commands.filter((command) => command.startsWith("zfs rename")).length, 2);
 });
+
+test("kernel ZFS observes any number of disks with one sync of the pool, and one query after it", async () => {
+  const said = [root, data].flatMap(({ volume }, written) => [
+    `tank/guests/vm-100-${volume}\twritten\t${written}\t-`,
+    `tank/guests/vm-100-${volume}@quorate-100-0-20261121T000000Z\tguid\t7\t-`,
+  ]);
+  using host = openZfs().on(["zfs", "get"], said.join("\n"));
+  await storageOn(host).observe?.([root, data]);
+  host.commands.length = 0;
+  const observed = (await storageOn(host).observe?.([root, data])) ?? [];
+  assert.deepEqual(observed.map(({ isUnchanged }) => isUnchanged), [true, false]);
+  assert.deepEqual(host.commands.map((line) => line.replace(/^zfs get .*/, "zfs get")), ["zpool sync tank", "zfs get"]);
+});
+
+test("kernel ZFS stores the stamp and the mark of a received snapshot in one command, before the old mark ends", async () => {
+  const dataset = "tank/guests/vm-100-root";
+  const [old, received] = [0, 1].map((second) => `${dataset}@quorate-100-0-20261121T00000${second}Z`);
+  const said = [
+    `${dataset}\ttype\tfilesystem\t-`,
+    `${old}\tguid\t7\t-`,
+    `${old}\tdev.quorate:newest-on\tn1\tlocal`,
+    `${received}\tguid\t8\t-`,
+  ];
+  using host = openZfs().on(["zfs", "get"], said.join("\n"));
+  const stamp = { run: 1, sequence: 1, dataTime: "2026-11-21T00:00:01Z" };
+  const receiving = await storageOn(host).receive(root, { from: "7", to: "8" });
+  await receiving.commit({ job: "100-0", stamp, marks: [{ node: "n1", id: "8" }] });
+  assert.deepEqual(host.commands.filter((line) => /^zfs (set|inherit) .*@/.test(line)), [
+    `zfs set dev.quorate:stamp=${JSON.stringify(stamp)} dev.quorate:newest-on=n1 ${received}`,
+    `zfs inherit dev.quorate:newest-on ${old}`,
+  ]);
+});
