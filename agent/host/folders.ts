@@ -23,6 +23,7 @@ export function foldersBehind(path: (hostPath: string) => string): Folders {
         () => true,
         () => false,
       ),
+    changedAt: async (hostPath) => (await stat(path(hostPath)).catch(() => undefined))?.ctimeMs,
     linkTarget: async (hostPath) => readlink(entry(hostPath)).catch(() => undefined),
     addLink: async (hostPath, target) => {
       try {

@@ -64,6 +64,8 @@ export interface Folders {
   rename(from: string, to: string): Promise<void>;
   /** Whether there is a file, folder or device. Follows a link. */
   isThere(path: string): Promise<boolean>;
+  /** When a file or its attributes last changed, in milliseconds. Undefined if there is none. Follows a link. */
+  changedAt(path: string): Promise<number | undefined>;
   /** Undefined if there is no symbolic link. */
   linkTarget(path: string): Promise<string | undefined>;
   /** Makes a symbolic link. @returns false if there is something already */

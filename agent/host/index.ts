@@ -24,6 +24,7 @@ export { ownRelease, type Release } from "./own-release.ts";
 export type { Placeholder } from "./piece-types.ts";
 export { PieceReader, pourPieces, writePlaceholders } from "./pieces.ts";
 export { podHost } from "./pod-host.ts";
+export { programsRevision } from "./programs.ts";
 export { proxyVariables } from "./proxies.ts";
 export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";

@@ -4,7 +4,7 @@ import { CommandError, type RunOptions, type RunResult, type SpawnOptions } from
 /** The words before each command, e.g. `nsenter …`. Empty on the host itself. */
 export type Prefix = readonly string[];
 
-const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+export const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINATE_GRACE_MS = 2000;
 const KILL_GRACE_MS = 1000;
 

@@ -11,6 +11,7 @@ export function foldersOn(disk: Disk): Folders {
     copyIn: async (_own, folder) => disk.make(folder),
     rename: async (from, to) => disk.rename(from, to),
     isThere: async (path) => disk.isThere(path),
+    changedAt: async (path) => (disk.isThere(path) ? 0 : undefined),
     linkTarget: async (path) => disk.linkTarget(path),
     addLink: async (path, target) => {
       if (disk.isThere(path)) return false;

@@ -1,7 +1,7 @@
 import type { ClusterContainers, Guest, NodeContainers } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { type Host, readEndNoFollow } from "../../host/index.ts";
+import { type Host, programsRevision, readEndNoFollow } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
 import type { ConsoleAccess } from "../console-access.ts";
 import type {
@@ -28,7 +28,6 @@ import { type Container, type ContainerSpec, containerProcess, folderOf, mountPa
 const START_WITHIN_MS = 30_000;
 const KILL_WITHIN_MS = 10_000;
 const ASK_AGAIN_MS = 5_000;
-const VERSION_AGAIN_MS = 10 * 60_000;
 /** Where systemd's own hierarchy may be: alone, or beside those of version 1. */
 const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
@@ -51,7 +50,7 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
   readonly #reconciler: Reconciler;
   /** Taken while a container is started. */
   readonly #starts = new KeyedMutex();
-  #installed: { readonly at: number; readonly version: string | undefined } | undefined;
+  #installed: { readonly revision: string; readonly version: string | undefined } | undefined;
 
   constructor({ host, clock = systemClock, allowedToContainers }: ContainerOptions) {
     this.#host = host;
@@ -128,9 +127,8 @@ export class ContainerDriver implements GuestDriver<ContainerSpec> {
 
   /** Looks for LXC, and removes what ended containers and interrupted starts have left. */
   async upkeep(): Promise<void> {
-    const at = this.#clock.elapsedMs();
-    if (this.#installed?.version === undefined || at - this.#installed.at >= VERSION_AGAIN_MS)
-      this.#installed = { at, version: await lxcVersion(this.#host) };
+    const revision = await programsRevision(this.#host, "lxc-start");
+    if (this.#installed?.revision !== revision) this.#installed = { revision, version: await lxcVersion(this.#host) };
     for (const guest of await this.running())
       if (!this.#starts.isTaken(guestId(guest))) await this.#host.removeFile(permitOf(guest));
     await removeIdleShapers(this.#host);

@@ -2,7 +2,7 @@ import { machine } from "node:os";
 import type { MachineAccelerator, NodeMachines } from "../../../crds/index.ts";
 import { type Clock, systemClock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import type { Host } from "../../host/index.ts";
+import { type Host, programsRevision } from "../../host/index.ts";
 import { libvirtOffer } from "../libvirt-offer.ts";
 import { findUefi, type Uefi } from "./firmware.ts";
 import type { MachineSpec } from "./shape.ts";
@@ -18,7 +18,7 @@ export interface SupportOptions {
 /** The second is where Red Hat and its rebuilds have it. */
 const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
 const TIMEOUT_MS = 30_000;
-/** Asking QEMU starts a process. An update of its package is noticed after this long. */
+/** A QEMU that could not use the best accelerator is asked again after this long. */
 const EMULATOR_AGAIN_MS = 600_000;
 const PACKAGES_AGAIN_MS = 60_000;
 
@@ -38,6 +38,8 @@ export class MachineSupport {
   readonly #clock: Clock;
   #emulator: { readonly at: number; readonly found: Emulator & { ioUring: boolean } } | undefined;
   #installed: { readonly at: number; readonly offer: NodeMachines } | undefined;
+  /** What the answers of QEMU depend on, as of its last query. */
+  #askedWith: string | undefined;
   #offer: NodeMachines | undefined;
 
   constructor(options: SupportOptions) {
@@ -62,9 +64,14 @@ export class MachineSupport {
 
   async #findInstalled(at: number): Promise<NodeMachines> {
     const { host } = this.#options;
-    if (this.#emulator === undefined || at - this.#emulator.at > EMULATOR_AGAIN_MS) {
+    const [programs, [best]] = [await programsRevision(host, ...EMULATORS), await this.#accelerators()];
+    const inputs = `${programs} ${best} ${await isIoUringDisabled(host)}`;
+    const known = this.#emulator;
+    const mayRecover = known ? known.found.accelerator !== best && at - known.at > EMULATOR_AGAIN_MS : programs !== "";
+    if (inputs !== this.#askedWith || mayRecover) {
       const found = await this.#findEmulator();
       this.#emulator = found && { at, found };
+      this.#askedWith = inputs;
     }
     const { ioUring: _, ...emulator } = this.#emulator?.found ?? { ioUring: false };
     const uefi = (await findUefi(host)).map(({ secureBoot }) => (secureBoot ? "SecureBoot" : "UEFI"));
@@ -81,6 +88,7 @@ export class MachineSupport {
     // /dev/kvm may have appeared since.
     if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
       this.#emulator = undefined;
+    if (this.#emulator === undefined) this.#askedWith = undefined;
     const offer = await this.look(0);
     if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
     if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "swtpm for its TPM", "swtpm");
@@ -179,9 +187,13 @@ export function machineTypesOf(machines: readonly Named[]): string[] {
     .slice(0, 64);
 }
 
+async function isIoUringDisabled(host: Host): Promise<boolean> {
+  return String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
+}
+
 /** A machine's user may be denied what root is allowed. */
 async function hasIoUring(host: Host, emulator: string): Promise<boolean> {
-  const disabled = String((await host.readFile("/proc/sys/kernel/io_uring_disabled")) ?? "0").trim() !== "0";
+  const disabled = await isIoUringDisabled(host);
   const file = "driver=file,node-name=probe,filename=/etc/passwd,read-only=on,locking=off,aio=io_uring";
   return !disabled && (await withoutMachine(host, emulator, ["-blockdev", file], [])) !== undefined;
 }
