@@ -169,6 +169,27 @@ describe("btrfs", { skip }, () => {
       }
     });
 
+  it("starts no process for the periodic checks of an idle host, which find a full or read-only file system", async () => {
+    await using machine = await startBtrfsHost("here", "there");
+    const { root } = await made({ ...on, host: machine.host, ...storagesOn(machine.host) }, 150);
+    const refuse = (command: string) => assert.fail(`${command} was started`);
+    const { here, there } = storagesOn({ ...machine.host, run: refuse, spawn: refuse });
+    const found = await here.inspect((await here.list()).map(({ id }) => id));
+    assert.deepEqual(
+      [found[0]?.guest, await here.branches?.list(), await here.health?.()],
+      [root.guest, [], "Available"],
+    );
+    const change = (line: string) => machine.host.run("sh", ["-c", line], { timeoutMs: 60_000 });
+    await change(
+      "for size in 64M 4M; do while fallocate -l $size $(mktemp -p /run/there); do :; done; done; sync -f /run/there",
+    );
+    assert.equal(await there.health?.(), "Full");
+    await change("mount -o remount,ro /run/here");
+    assert.equal(await here.health?.(), "Suspended");
+    await change("umount /run/here");
+    assert.equal(await here.health?.(), "Missing");
+  });
+
   it("changes nothing of a volume whose record is lost, and takes no other file system for an empty storage", async () => {
     const { root, path } = await made(on, 144);
     await sh("rm /run/here/vm-144-root/volume.json");

@@ -243,6 +243,11 @@ export class ZfsCli {
   /** The state of the pool that the dataset is in, such as ONLINE, DEGRADED or SUSPENDED. */
   async poolHealth(dataset: string): Promise<string> {
     const [pool = ""] = dataset.split("/");
+    // The kernel module tells it without a process.
+    const file = (await this.features()).openZfs
+      ? await this.#host.readFile(`/proc/spl/kstat/zfs/${pool}/state`).catch(() => undefined)
+      : undefined;
+    if (String(file).trim() === "ONLINE") return "ONLINE";
     return (await this.#run(["list", "-H", "-o", "health", pool], QUERY_TIMEOUT_MS, [0], "zpool")).stdout.trim();
   }
 

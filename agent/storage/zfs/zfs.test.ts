@@ -71,6 +71,7 @@ test("what is found says whose disk or copy it is, by what was set right there; 
     { id: root, guest: "u1" },
     { id: copy, replicaOf: "101-0" },
   ]);
+  assert.equal(host.commands.filter((line) => line.startsWith("zfs list")).length, 1);
   assert.equal(await storage.giveTo(root, ["u0"], "u2"), false);
   assert.equal(await storage.giveTo(copy, ["u9"], "u2"), false, "what came with a stream is no word of this host");
   assert.deepEqual(
@@ -327,8 +328,14 @@ test("kernel ZFS observes any number of disks with one sync of the pool, and one
   await storageOn(host).observe?.([root, data]);
   host.commands.length = 0;
   const observed = (await storageOn(host).observe?.([root, data])) ?? [];
-  assert.deepEqual(observed.map(({ isUnchanged }) => isUnchanged), [true, false]);
-  assert.deepEqual(host.commands.map((line) => line.replace(/^zfs get .*/, "zfs get")), ["zpool sync tank", "zfs get"]);
+  assert.deepEqual(
+    observed.map(({ isUnchanged }) => isUnchanged),
+    [true, false],
+  );
+  assert.deepEqual(
+    host.commands.map((line) => line.replace(/^zfs get .*/, "zfs get")),
+    ["zpool sync tank", "zfs get"],
+  );
 });
 
 test("kernel ZFS stores the stamp and the mark of a received snapshot in one command, before the old mark ends", async () => {
@@ -344,8 +351,22 @@ test("kernel ZFS stores the stamp and the mark of a received snapshot in one com
   const stamp = { run: 1, sequence: 1, dataTime: "2026-11-21T00:00:01Z" };
   const receiving = await storageOn(host).receive(root, { from: "7", to: "8" });
   await receiving.commit({ job: "100-0", stamp, marks: [{ node: "n1", id: "8" }] });
-  assert.deepEqual(host.commands.filter((line) => /^zfs (set|inherit) .*@/.test(line)), [
-    `zfs set dev.quorate:stamp=${JSON.stringify(stamp)} dev.quorate:newest-on=n1 ${received}`,
-    `zfs inherit dev.quorate:newest-on ${old}`,
-  ]);
+  assert.deepEqual(
+    host.commands.filter((line) => /^zfs (set|inherit) .*@/.test(line)),
+    [
+      `zfs set dev.quorate:stamp=${JSON.stringify(stamp)} dev.quorate:newest-on=n1 ${received}`,
+      `zfs inherit dev.quorate:newest-on ${old}`,
+    ],
+  );
+});
+
+test("kernel ZFS needs one command for the health of a pool that is online, and asks zpool about any other", async () => {
+  using host = openZfs().on(["zfs", "get"], "1000000000\n").on(["zpool", "list"], "SUSPENDED\n");
+  const storage = openStorage(host, { name: "tank", type: "ZFS", dataset: "tank/guests" });
+  assert.equal(await storage.health?.(), "Suspended");
+  await host.writeFileAtomic("/proc/spl/kstat/zfs/tank/state", "ONLINE\n", { mode: 0o644 });
+  host.commands.length = 0;
+  assert.deepEqual([await storage.health?.(), host.commands.length], ["Available", 1]);
+  await host.writeFileAtomic("/proc/spl/kstat/zfs/tank/state", "SUSPENDED\n", { mode: 0o644 });
+  assert.equal(await storage.health?.(), "Suspended");
 });

@@ -295,9 +295,8 @@ export class ZfsStorage implements StorageDriver {
   }
 
   async list(): Promise<FoundVolume[]> {
-    await this.#requireStorage();
     const prefix = `${this.#dataset}/`;
-    const found = [...(await this.#zfs.datasets(this.#dataset, 1))].flatMap((dataset) => {
+    const found = [...(await this.#requireStorage(1))].flatMap((dataset) => {
       const id = dataset.startsWith(prefix) ? volumeOf(dataset.slice(prefix.length)) : undefined;
       return id === undefined ? [] : [{ dataset, id }];
     });
@@ -334,9 +333,10 @@ export class ZfsStorage implements StorageDriver {
     return format.open(dataset, own, "Writable");
   }
 
-  async #requireStorage(): Promise<void> {
+  /** @returns the datasets at most `depth` below that of the storage */
+  async #requireStorage(depth = 0): Promise<Set<string>> {
     try {
-      await this.#zfs.datasets(this.#dataset, 0);
+      return await this.#zfs.datasets(this.#dataset, depth);
     } catch (error) {
       const { reason, message } = classify(error);
       if (!/dataset does not exist|no such pool/i.test(message)) {
