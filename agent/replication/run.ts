@@ -3,13 +3,11 @@ import { type Clock, systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { takeSet } from "../snapshots/index.ts";
 import {
-  byStorage,
   type GuestVolume,
   inspectVolumes,
   isUserId,
   jobVmid,
   nextStamp,
-  type Observed,
   type Others,
   type Stamp,
   type StorageDriver,
@@ -18,7 +16,7 @@ import {
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import { hasConsent, inTheWay } from "./in-the-way.ts";
+import { inTheWay } from "./in-the-way.ts";
 import {
   type ConflictReason,
   epochOn,
@@ -30,7 +28,7 @@ import {
 import type { ReplicationParts, ReplicationRequest, ReplicationResult, ReplicationSuccess } from "./request.ts";
 import { RunLog } from "./run-log.ts";
 import { SourceTurns } from "./source-turns.ts";
-import { type Current, confirmable, hasContentOf } from "./unchanged.ts";
+import { observedUnchanged, type Source, surveyedUnchanged, type Unchanged } from "./unchanged.ts";
 import { VolumeRun } from "./volume-run.ts";
 
 /**
@@ -72,14 +70,6 @@ function missingOn(copies: readonly VolumeState[], disks: readonly VolumeState[]
     versions.filter(({ job, id }) => isUserId(job) && !copies[i]?.versions.some((there) => there.id === id)),
   );
   return missing.length === 0 ? {} : { missing: [...new Set(missing.map(({ name }) => name))] };
-}
-
-/** The copies still have all data until the time of the stamp. */
-interface Unchanged {
-  readonly kind: "Unchanged";
-  readonly disks: readonly VolumeState[];
-  readonly current: readonly Current[];
-  readonly stamp: Stamp;
 }
 
 /** The run has made its snapshots. */
@@ -137,7 +127,9 @@ class Run {
 
   async #update(maySetAside: boolean): Promise<ReplicationSuccess> {
     const copies = await this.#parts.target.describe(this.#request.volumes);
-    const begun = (await this.#surveyed(copies)) ?? (await this.#turns.take(() => this.#begin(copies, maySetAside)));
+    const begun =
+      (await surveyedUnchanged(this.#source(), copies)) ??
+      (await this.#turns.take(() => this.#begin(copies, maySetAside)));
     if (begun.kind === "Unchanged") return this.#confirm(begun, copies);
     if (begun.kind === "Made") return this.#send(begun);
     await this.#setAside(begun);
@@ -156,9 +148,7 @@ class Run {
       );
       return { kind: "InTheWay", reasons };
     }
-    // The storage is asked even about a final copy: somebody may have started the guest by hand, which no run counts.
-    const stamp = this.#request.skipsUnchanged ? await this.#stamp(disks) : undefined;
-    const unchanged = stamp && (await this.#unchanged(disks, copies, stamp, () => this.#observe()));
+    const unchanged = await observedUnchanged(this.#source(), disks, copies);
     if (unchanged !== undefined) return unchanged;
     const volumes = this.#plan(disks, copies);
     this.#endUse = this.#turns.use(volumes.flatMap(({ plan }) => plan.via));
@@ -191,7 +181,6 @@ class Run {
     return success;
   }
 
-  /** @param observedMs when the disks were observed, if that was before this call */
   async #stamp(disks: readonly VolumeState[], observedMs?: number): Promise<Stamp | undefined> {
     const atRest = (await this.#parts.isAtRest?.()) === true;
     const wallMs = observedMs ?? this.#clock.wallMs();
@@ -205,43 +194,6 @@ class Run {
       "StaleEpoch",
       `job ${job}: the disks here are of epoch ${epoch}, but their GuestMirror is of epoch ${mirror.epoch}. Is it from a backup?`,
     );
-  }
-
-  /** Uses the observation that idle guests share. It may be older than this run, so the stamp gets its time. */
-  async #surveyed(copies: readonly VolumeState[]): Promise<Unchanged | undefined> {
-    const { skipsUnchanged, volumes } = this.#request;
-    if (!skipsUnchanged || hasConsent(this.#request)) return undefined;
-    const surveyed = await this.#parts.survey?.of(volumes, (ref) => this.#driver(ref).replication);
-    if (surveyed === undefined) return undefined;
-    const disks = surveyed.disks.map(({ state }) => state);
-    const stamp = await this.#stamp(disks, surveyed.wallMs);
-    if (stamp === undefined) return undefined;
-    const stamps = copies.map(({ versions }) => versions.at(-1)?.stamp);
-    // The guest may have written and stopped since the survey, so only a later observation makes a copy final.
-    if (stamp.final && stamps.some((old) => old?.final !== true)) return undefined;
-    if (stamps.some((old) => Date.parse(old?.dataTime ?? "") > surveyed.wallMs)) return undefined;
-    return this.#unchanged(disks, copies, stamp, async () => surveyed.disks);
-  }
-
-  /** @param observe must show all writes until the time of the stamp */
-  async #unchanged(
-    disks: readonly VolumeState[],
-    copies: readonly VolumeState[],
-    stamp: Stamp,
-    observe: () => Promise<readonly (Observed | undefined)[]>,
-  ): Promise<Unchanged | undefined> {
-    const current = confirmable(this.#request, disks, copies, stamp);
-    if (current === undefined) return undefined;
-    const observed = await observe();
-    for (const [i, { ref, last }] of current.entries()) {
-      const source = { host: this.#parts.host, job: this.#request.job, storage: this.#driver(ref).replication };
-      if (observed[i] === undefined || !(await hasContentOf(source, observed[i], last))) return undefined;
-    }
-    return { kind: "Unchanged", disks, current, stamp };
-  }
-
-  #observe(): Promise<(Observed | undefined)[]> {
-    return byStorage(this.#request.volumes, (first, all) => this.#driver(first).replication?.observe?.(all));
   }
 
   async #confirm({ disks, current, stamp }: Unchanged, copies: readonly VolumeState[]): Promise<ReplicationSuccess> {
@@ -369,6 +321,15 @@ class Run {
 
   #untidy(error: unknown): void {
     this.#log.add(`old snapshots of job ${this.#request.job} remain: ${classify(error).message}`);
+  }
+
+  #source(): Source {
+    return {
+      request: this.#request,
+      parts: this.#parts,
+      storage: (ref) => this.#driver(ref).replication,
+      stamp: (disks, observedMs) => this.#stamp(disks, observedMs),
+    };
   }
 
   #seconds(): number {

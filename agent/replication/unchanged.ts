@@ -1,6 +1,7 @@
 /** Finds out that a run has nothing to send. */
 import type { Host } from "../host/index.ts";
 import {
+  byStorage,
   type GuestVolume,
   isOwnerId,
   type Observed,
@@ -8,22 +9,86 @@ import {
   type Stamp,
   type Version,
   type VersionRef,
+  type VolumeRef,
   type VolumeState,
   volumeName,
 } from "../storage/index.ts";
-import type { ReplicationRequest } from "./request.ts";
+import { hasConsent } from "./in-the-way.ts";
+import type { ReplicationParts, ReplicationRequest } from "./request.ts";
 
 /** A copy, and the version that it ends with. */
-export interface Current {
+interface Current {
   readonly ref: GuestVolume;
   readonly last: Version;
+}
+
+/** The copies still have all data until the time of the stamp. */
+export interface Unchanged {
+  readonly kind: "Unchanged";
+  readonly disks: readonly VolumeState[];
+  readonly current: readonly Current[];
+  readonly stamp: Stamp;
+}
+
+/** The sending side of a run. */
+export interface Source {
+  readonly request: ReplicationRequest;
+  readonly parts: Pick<ReplicationParts, "host" | "survey">;
+  readonly storage: (volume: VolumeRef) => ReplicationStorage | undefined;
+  /** For a snapshot that would be taken now, or at that time of day. */
+  readonly stamp: (disks: readonly VolumeState[], observedMs?: number) => Promise<Stamp | undefined>;
+}
+
+/** Observes the disks after the stamp is made. That is done even for a final copy: somebody may have started the guest by hand, which no run counts. */
+export async function observedUnchanged(
+  source: Source,
+  disks: readonly VolumeState[],
+  copies: readonly VolumeState[],
+): Promise<Unchanged | undefined> {
+  const { request, storage } = source;
+  const stamp = request.skipsUnchanged ? await source.stamp(disks) : undefined;
+  const current = stamp && confirmable(request, disks, copies, stamp);
+  if (stamp === undefined || current === undefined) return undefined;
+  const observed = await byStorage(request.volumes, (first, all) => storage(first)?.observe?.(all));
+  return (await areCurrent(source, current, observed)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
+}
+
+/** Uses the observation that idle guests share. It may be older than this run, so the stamp gets its time. */
+export async function surveyedUnchanged(
+  source: Source,
+  copies: readonly VolumeState[],
+): Promise<Unchanged | undefined> {
+  const { request, parts, storage } = source;
+  if (!request.skipsUnchanged || hasConsent(request)) return undefined;
+  const surveyed = await parts.survey?.of(request.volumes, storage);
+  if (surveyed === undefined) return undefined;
+  const disks = surveyed.disks.map(({ state }) => state);
+  const stamp = await source.stamp(disks, surveyed.wallMs);
+  const current = stamp && confirmable(request, disks, copies, stamp);
+  if (stamp === undefined || current === undefined) return undefined;
+  // The guest may have written and stopped since the survey, so only a later observation makes a copy final.
+  if (stamp.final && current.some(({ last }) => last.stamp?.final !== true)) return undefined;
+  if (current.some(({ last }) => Date.parse(last.stamp?.dataTime ?? "") > surveyed.wallMs)) return undefined;
+  return (await areCurrent(source, current, surveyed.disks)) ? { kind: "Unchanged", disks, current, stamp } : undefined;
+}
+
+async function areCurrent(
+  { request: { job }, parts: { host }, storage }: Source,
+  current: readonly Current[],
+  observed: readonly (Observed | undefined)[],
+): Promise<boolean> {
+  for (const [i, { ref, last }] of current.entries()) {
+    const disk = observed[i];
+    if (disk === undefined || !(await hasContentOf({ host, job, storage: storage(ref) }, disk, last))) return false;
+  }
+  return true;
 }
 
 /**
  * The ends of the copies, if they are of one snapshot that may still be current. Only the storages can tell whether it is.
  * @param stamp for a snapshot that would be taken now
  */
-export function confirmable(
+function confirmable(
   { job, mirror, volumes }: ReplicationRequest,
   disks: readonly VolumeState[],
   copies: readonly VolumeState[],
