@@ -106,3 +106,10 @@ describe("watching a migration", () => {
     await assert.rejects(createMigration(api(undefined), request), { reason: "GuestNotFound" });
   });
 });
+
+it("a node in place of the guest gets the right order as a hint", async () => {
+  const client = { get: async ({ kind }, { name }) => ({ Guest: { web1: {} }, ClusterNode: { n2: {} } })[kind][name] };
+  const migrate = (guest, target) => createMigration(client, { namespace: "lab", guest, target, relocate: false });
+  await assert.rejects(migrate("n2", "web1"), /the guest comes first: kubectl quorate migrate web1 n2 -n lab/);
+  await assert.rejects(migrate("n2", "web9"), /has no Guest "n2"/);
+});

@@ -33,6 +33,7 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
     client.get(GUESTS, { namespace, name: guest }),
     client.get(CLUSTER_NODES, { namespace, name: target }),
   ]);
+  if (found === undefined && node === undefined) await refuseSwapped(client, request);
   if (found === undefined) throw notFound("Guest", "guests", guest, namespace);
   if (node === undefined) throw notFound("ClusterNode", "clusternodes", target, namespace);
   if (found.status?.nodeName === target) return undefined;
@@ -53,6 +54,16 @@ export async function createMigration(client: Api, request: MigrateRequest): Pro
     ...(acceptDataAgeMs === undefined ? {} : { force: { acceptDataAgeSeconds: Math.floor(acceptDataAgeMs / 1000) } }),
   } as Migration["spec"];
   return client.create(MIGRATIONS, { metadata: { name, namespace }, spec }, { fieldManager: "kubectl-quorate" });
+}
+
+async function refuseSwapped(client: Api, { namespace, guest, target }: MigrateRequest): Promise<void> {
+  const swapped = await Promise.all([
+    client.get(CLUSTER_NODES, { namespace, name: guest }),
+    client.get(GUESTS, { namespace, name: target }),
+  ]);
+  if (swapped.includes(undefined)) return;
+  const message = `"${guest}" is a node, and the guest comes first: kubectl quorate migrate ${target} ${guest} -n ${namespace}`;
+  throw new QuorateError({ class: "user", reason: "GuestNotFound" }, message);
 }
 
 /**
