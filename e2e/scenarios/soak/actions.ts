@@ -126,7 +126,8 @@ export const ACTIONS = {
 
   "slow live migration": async (soak, _, random) => {
     const target = await otherNode(soak, soak.subjects.find(({ name }) => name === MACHINE) ?? assert.fail(), random);
-    await soak.east.quorate(`migrate ${MACHINE} ${target} --live --bandwidth 3M --watch`);
+    // At this rate, the pages that a booting guest dirties may never fit into the default downtime.
+    await soak.east.quorate(`migrate ${MACHINE} ${target} --live --bandwidth 3M --max-downtime 2s --watch`);
   },
 
   "cancelled migration": async (soak, _, random) => {
