@@ -81,7 +81,8 @@ describe(`an upgrade from ${LATEST}`, { skip: whyNoLab() ?? false }, () => {
     await east.quorate("backup restore machine --as web3");
     for (const guest of ["web2", "web3"]) {
       await east.quorate(`start ${guest}`);
-      assert.equal(await inMachine("cat /data/note", guest), "before");
+      // The console may still print messages of the boot.
+      assert.match(await inMachine("cat /data/note", guest), /^before$/m);
       await east.quorate(`stop ${guest}`);
     }
   });
