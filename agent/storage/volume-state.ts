@@ -3,7 +3,7 @@ import type { Stamp } from "./stamp.ts";
 import type { Version } from "./version.ts";
 
 /**
- * What not every storage can do. `Resume`: go on with a stream that was cut. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
+ * What not every storage can do. `Resume`: resume an interrupted stream. `Cursors`: see `ReplicationStorage.moveCursor`. `Compressed`: send and
  * receive blocks as they are stored. `Raw`: the same for encrypted ones. `LargeBlocks`: at least in their size.
  */
 export type Ability = "Resume" | "Cursors" | "Compressed" | "Raw" | "LargeBlocks";
@@ -14,7 +14,7 @@ export interface VolumeState {
   readonly exists: boolean;
   readonly versions: readonly Version[];
   /**
-   * Identifies this volume among all that had the same name on this node. A copy that was made anew has another value. Absent if the storage has
+   * Identifies this volume among all that had the same name on this node. A recreated copy has another value. Absent if the storage has
    * no such value.
    */
   readonly incarnation?: string;
