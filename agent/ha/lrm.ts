@@ -75,8 +75,8 @@ export interface LrmOptions {
   readonly relist: () => Promise<void>;
   /** Whether the agent may go on after the store went back. Called once a round while the agent's Lease shows the return. */
   readonly mayGoOn: (since: string) => Promise<boolean>;
-  /** Whether others have quorum without this host. Called once a round while it has none itself. */
-  readonly isReplaced: () => Promise<boolean>;
+  /** Whether others have quorum without this host. Called once a round while it has none itself. @param isNewLoss it had quorum since the last call */
+  readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
   /** Ends the strays that certainly run on another node, too. Calls `expire` if that fails. Called once a round. Does not wait. */
   readonly endStrays: (strays: readonly string[], expire: (why: string) => Promise<void>) => void;
   readonly keeper: {
@@ -141,6 +141,7 @@ export class Lrm {
   #listing: Promise<void> | undefined;
   /** This host had no quorum in the last round, and lives by its Lease. */
   #isIsolated = false;
+  #hadQuorum = false;
   readonly #end: ShutdownEnd;
 
   constructor(options: LrmOptions) {
@@ -306,10 +307,12 @@ export class Lrm {
 
   async #isReplaced({ quorate, isolation, storeReadable }: Looked): Promise<boolean> {
     this.#isIsolated = !quorate && isolation !== "Reset";
+    this.#hadQuorum ||= quorate;
     if (quorate || isolation !== "GiveUp" || !storeReadable || !this.#options.lease.isHeld) return false;
     let replaced = false;
     await this.#attempt("see whether others have quorum", async () => {
-      replaced = await this.#options.isReplaced();
+      replaced = await this.#options.isReplaced(this.#hadQuorum);
+      this.#hadQuorum = false;
       return false;
     });
     return replaced;

@@ -91,7 +91,7 @@ export class NodeLrm {
         await caches.relist();
       },
       mayGoOn: (since) => back.mayGoOn(since),
-      isReplaced: () => others.goesOnWithoutThisHost(),
+      isReplaced: (isNewLoss) => others.goesOnWithoutThisHost(isNewLoss),
       endStrays: (found, expire) =>
         strays.look(
           found.filter((name) => !moves?.has(name)),

@@ -27,11 +27,11 @@ export class OthersQuorum {
     this.#options = options;
   }
 
-  /** @throws ApiError */
-  async goesOnWithoutThisHost(): Promise<boolean> {
+  /** @param isNewLoss this host had quorum since the last call, so the waits restart. @throws ApiError */
+  async goesOnWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });
-    this.#known = hearPeers(this.#known, wordsIn(items, node), clock.elapsedMs());
+    this.#known = hearPeers(isNewLoss ? undefined : this.#known, wordsIn(items, node), clock.elapsedMs());
     return isReplaced(this.#known, answers());
   }
 }
