@@ -46,6 +46,7 @@ export class NodeAgent {
         this.#lrm.poke();
         this.#parts.locks.refresh();
         this.#parts.moves?.poke();
+        this.#parts.fencing.look();
       },
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,

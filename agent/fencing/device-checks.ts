@@ -52,7 +52,7 @@ export class DeviceChecks {
     return [...this.#checked.values()].flatMap(({ checks }) => checks);
   }
 
-  /** Begins the next check when it is due. Called about once a second. Does not wait for devices. */
+  /** Begins the next check when it is due. Does not wait for devices. */
   look(): void {
     const { clock, nodes, quorate } = this.#options;
     if (this.#underWay || !quorate()) return;

@@ -46,7 +46,7 @@ export class FenceWork {
     return [...answers.values()].filter(({ uid }) => asked.has(uid));
   }
 
-  /** Begins what this node is asked for. Called about once a second. Does not wait for devices. */
+  /** Begins what this node is asked for. Does not wait for devices. */
   look(): void {
     const { node, nodes } = this.#options;
     const answered = new Set(this.answers.map(({ uid }) => uid));

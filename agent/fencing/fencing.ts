@@ -14,7 +14,7 @@ export class Fencing {
     this.#checks = new DeviceChecks({ ...options, devices });
   }
 
-  /** To be called about once a second. Does not wait for devices. */
+  /** To be called after each change, and about once a second. Does not wait for devices. */
   look(): void {
     this.#work.look();
     this.#checks.look();

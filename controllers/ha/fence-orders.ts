@@ -118,6 +118,7 @@ export class FenceOrders {
       ...(renewTime === undefined ? {} : { renewTime }),
       levels: levelsOf(node, objects.nodes, agents),
       agents,
+      preferred: checkerOf(name, objects.nodes, agents),
       ...(isWritten ? { failures: written.failures } : {}),
     };
     const outcome = before && answerTo(before.order, objects.nodes)?.outcome;
@@ -189,6 +190,15 @@ function levelsOf(node: ClusterNode, nodes: readonly ClusterNode[], agents: read
   const useless = new Set(devices.filter(({ name }) => foreign.has(name)).map(({ level }) => level));
   const levels = new Set(devices.map(({ level }) => level));
   return [...levels].filter((level) => !useless.has(level)).sort((a, b) => a - b);
+}
+
+/** The agent whose periodic check has reached the node's devices. It also has the fence agent's metadata, which saves a call. */
+function checkerOf(name: string, nodes: readonly ClusterNode[], agents: readonly string[]): string | undefined {
+  return nodes.find(
+    ({ metadata, status }) =>
+      agents.includes(metadata.name) &&
+      status?.fenceDeviceChecks?.some(({ nodeName, outcome }) => nodeName === name && outcome === "Works"),
+  )?.metadata.name;
 }
 
 function devicesOf(name: string, level: number, nodes: readonly ClusterNode[]): string {

@@ -28,6 +28,8 @@ export interface FenceNeed {
   readonly levels: readonly number[];
   /** Other nodes, quorate and with a live agent. Ascending. */
   readonly agents: readonly string[];
+  /** The agent that is asked first [the first one]. */
+  readonly preferred?: string | undefined;
   /** How many times all levels have failed for this boot, as an earlier leader has written. */
   readonly failures?: number;
 }
@@ -58,7 +60,7 @@ export function nextFenceOrder(
   });
   const after = (agent: string) => agents.find((each) => each > agent) ?? agents[0] ?? agent;
   if (given === undefined || order === undefined || !isForThisBoot)
-    return give(first, agents[0] ?? "", need.failures ?? 0);
+    return give(first, need.preferred ?? agents[0] ?? "", need.failures ?? 0);
 
   const { nodeName, level, failures } = order;
   if (outcome === "Failed") {
