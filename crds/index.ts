@@ -116,6 +116,7 @@ export {
   missingReferences,
   referencesOf,
 } from "./rules/export.ts";
+export { FAST_FAILOVER } from "./rules/fast-failover.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./rules/fence-request.ts";
 export {
   awaitsImport,

@@ -22,11 +22,14 @@ export interface HostCheck {
   readonly datasets?: readonly string[];
   readonly btrfsMounts?: readonly string[];
   readonly bridges?: readonly string[];
+  /** Only if /dev/watchdog0 is known to be hardware. Older kernels do not show its shortest timeout. */
+  readonly hardwareWatchdog?: { readonly minTimeoutSeconds?: number };
 }
 
 type Resources = Required<Pick<HostCheck, "datasets" | "btrfsMounts" | "bridges">>;
 type Verdict = readonly [result: Finding["result"], message: string];
 
+const SOFTDOG = "Software Watchdog";
 const BRIEFLY = { timeoutMs: 20_000 };
 /** For a control plane and Quorate's own pods. */
 const POD_BYTES = 4 * 2 ** 30;
@@ -59,7 +62,19 @@ export async function checkHost(
     const [result, message] = await look().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
     findings.push({ check, result, message });
   }
-  return { findings, ...resources };
+  return { findings, ...resources, ...(await hardwareWatchdog(host)) };
+}
+
+async function hardwareWatchdog(host: Host): Promise<Pick<HostCheck, "hardwareWatchdog">> {
+  if (["", SOFTDOG].includes(await watchdogAttribute(host, "identity"))) return {};
+  const minTimeoutSeconds = Number(await watchdogAttribute(host, "min_timeout"));
+  return { hardwareWatchdog: minTimeoutSeconds > 0 ? { minTimeoutSeconds } : {} };
+}
+
+/** Empty if the kernel does not show it. */
+async function watchdogAttribute(host: Host, name: string): Promise<string> {
+  const content = await host.readFile(`/sys/class/watchdog/watchdog0/${name}`).catch(() => undefined);
+  return content?.toString().trim() ?? "";
 }
 
 async function resourcesOf(host: Host): Promise<Resources> {
@@ -120,10 +135,8 @@ async function watchdog(host: Host): Promise<Verdict> {
   if (holder !== undefined) return ["Missing", `${device} is used by ${holder}; stop that`];
   if (name !== "watchdog0")
     return ["Warning", `there is no /dev/watchdog0; set spec.watchdog.device of the ClusterNode to ${device}`];
-  const identity = (await host.readFile(`/sys/class/watchdog/${name}/identity`).catch(() => undefined))
-    ?.toString()
-    .trim();
-  return identity === "Software Watchdog" ? ["Warning", soft] : ["OK", identity ? `${device} (${identity})` : device];
+  const identity = await watchdogAttribute(host, "identity");
+  return identity === SOFTDOG ? ["Warning", soft] : ["OK", identity ? `${device} (${identity})` : device];
 }
 
 async function clock(host: Host): Promise<Verdict> {

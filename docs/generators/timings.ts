@@ -16,6 +16,7 @@ function bySettings(): string {
   const clusters: Settings[] = [{ nodes: 3 }, { nodes: 16 }, { nodes: 32 }, { nodes: 2, qdevice: true }];
   const settings = [
     [10, 3000],
+    [5, 1000],
     [5, 3000],
     [10, 1000],
     [20, 3000],

@@ -68,6 +68,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     also: [
       "simulator/scenarios.test.ts",
       "simulator/defects.test.ts",
+      "simulator/fast-failover.test.ts",
       "simulator/search.test.ts",
       "simulator/disks/disks.test.ts",
       "simulator/protection/protection.test.ts",
@@ -262,7 +263,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "no-agent": { about: "a host that returns from a reboot or a power loss without its agent", only: labs("no-agent") },
   "live-faults": { about: "each party of a live migration fails in each phase", only: labs("live-faults") },
-  "slow-link": { about: "20 jobs on corosync's only link", only: labs("slow-link") },
+  "slow-link": {
+    about: "20 jobs on corosync's only link (QUORATE_FAILOVER=fast for the fast profile)",
+    only: labs("slow-link"),
+  },
   soak: {
     about: "all operations and host faults at random, with every record accounted for (QUORATE_SEED=n)",
     only: labs("soak/soak"),

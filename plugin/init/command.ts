@@ -1,6 +1,6 @@
 /** `kubectl quorate init`: from hosts with agents to a cluster with quorum. */
 import { createInterface } from "node:readline/promises";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { dump } from "js-yaml";
 import type { HostCheck } from "../../agent/check/index.ts";
 import { CLUSTER_NAMESPACE_LABEL, CLUSTER_NODES, CLUSTERS, type Cluster, findCondition } from "../../crds/index.ts";
@@ -40,6 +40,12 @@ export function addInit(top: Command): void {
     .option("--network <cidr>", "network of a corosync link; repeatable [those that the hosts share]", repeated)
     .option("--dataset <name>", "ZFS dataset for guests; repeatable [POOL/guests]", repeated)
     .option("--btrfs <path>", "folder on btrfs for guests; repeatable [the one that the hosts share]", repeated)
+    .addOption(
+      new Option("--failover <profile>", "failover timings [fast if all hosts have a hardware watchdog]").choices([
+        "fast",
+        "default",
+      ]),
+    )
     .option("--dry-run", "only print the objects")
     .option("-y, --yes", "do not ask for confirmation")
     .addOption(formatOption(["json", "yaml"]));

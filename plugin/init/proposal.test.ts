@@ -43,3 +43,21 @@ test("a whole pool or the root file system is never chosen", () => {
   assert.throws(() => storages({ datasets: ["rpool", "tank"] }), /pools rpool, tank, .*zfs create .*--dataset/);
   assert.throws(() => storages({ btrfsMounts: ["/"] }), /btrfs at \/; name the folder for guests with --btrfs/);
 });
+
+test("fast failover is proposed where every host has a hardware watchdog that allows it", () => {
+  const timings = (watchdogOf, choices = {}) => {
+    const found = hosts((n) => ({ hardwareWatchdog: watchdogOf(n) }));
+    const { tokenMilliseconds, ha } = propose(found, choices).spec;
+    return [tokenMilliseconds, ha?.watchdogTimeoutSeconds];
+  };
+  const [fast, unset] = [
+    [1000, 5],
+    [undefined, undefined],
+  ];
+  const all = (n) => (n === 1 ? {} : { minTimeoutSeconds: 5 });
+  const some = (n) => (n === 2 ? undefined : {});
+  const slow = (n) => ({ minTimeoutSeconds: 2 * n });
+  assert.deepEqual([timings(all), timings(some), timings(slow)], [fast, unset, unset]);
+  assert.deepEqual([timings(all, { failover: "default" }), timings(some, { failover: "fast" })], [unset, fast]);
+  assert.throws(() => timings(slow, { failover: "fast" }), /timeout of 5 s, .* at least 6 s/);
+});

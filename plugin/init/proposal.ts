@@ -1,7 +1,7 @@
 /** The objects that `kubectl quorate init` proposes for the hosts that it has found. Pure. */
 import { posix } from "node:path";
 import type { HostCheck } from "../../agent/check/index.ts";
-import { CLUSTER_NODES, CLUSTERS, type ClusterStorage } from "../../crds/index.ts";
+import { CLUSTER_NODES, CLUSTERS, type ClusterStorage, FAST_FAILOVER } from "../../crds/index.ts";
 import { sharedNetworks } from "../check/report.ts";
 import { usageError } from "../shared/failures.ts";
 
@@ -9,13 +9,17 @@ export interface Choices {
   readonly network?: readonly string[];
   readonly dataset?: readonly string[];
   readonly btrfs?: readonly string[];
+  readonly failover?: "fast" | "default";
 }
 
 type Storage = Pick<ClusterStorage, "name" | "type" | "dataset" | "path">;
 
 export interface Proposal {
-  readonly spec: { readonly links: readonly { readonly network: string }[]; readonly storages: readonly Storage[] };
-  /** What the cluster will lack. */
+  readonly spec: Partial<typeof FAST_FAILOVER> & {
+    readonly links: readonly { readonly network: string }[];
+    readonly storages: readonly Storage[];
+  };
+  /** What the cluster will lack or risk. */
   readonly notes: readonly string[];
 }
 
@@ -24,13 +28,16 @@ export function propose(hosts: readonly HostCheck[], choices: Choices): Proposal
   const links = (choices.network ?? networksOf(hosts)).map((network) => ({ network }));
   const storages = storagesOf(hosts, choices);
   const bridges = common(hosts, ({ bridges }) => bridges).filter((name) => !/^(docker|cni|virbr|lxcbr|br-)/.test(name));
+  const isFast = failsOverFast(hosts, choices);
   const notes = [
+    isFast &&
+      "the fast failover profile tolerates shorter outages of the network; for the default one, add --failover default",
     hosts.length === 2 && "two hosts fail over only with a third vote: set spec.qdevice",
     links.length === 1 && "one network has no redundancy: add a link over another switch",
     storages.length === 0 && "the hosts share no ZFS pool and no btrfs, so guests get no disks",
     bridges.length === 0 ? "the hosts share no bridge for guests" : `guests can use the bridges ${bridges.join(", ")}`,
   ];
-  return { spec: { links, storages }, notes: notes.filter((note) => note !== false) };
+  return { spec: { links, storages, ...(isFast && FAST_FAILOVER) }, notes: notes.filter((note) => note !== false) };
 }
 
 export function objectsOf(namespace: string, hosts: readonly string[], { spec }: Proposal) {
@@ -40,6 +47,17 @@ export function objectsOf(namespace: string, hosts: readonly string[], { spec }:
     cluster: { apiVersion, kind: CLUSTERS.kind, metadata: { name: namespace, namespace }, spec },
     nodes: hosts.map((name) => ({ apiVersion, kind: CLUSTER_NODES.kind, metadata: { name, namespace } })),
   };
+}
+
+function failsOverFast(hosts: readonly HostCheck[], { failover }: Choices): boolean {
+  const seconds = FAST_FAILOVER.ha.watchdogTimeoutSeconds;
+  const shortest = Math.max(...hosts.map(({ hardwareWatchdog }) => hardwareWatchdog?.minTimeoutSeconds ?? 0));
+  if (failover === undefined) return shortest <= seconds && hosts.every(({ hardwareWatchdog }) => hardwareWatchdog);
+  if (failover === "fast" && shortest > seconds)
+    throw usageError(
+      `--failover fast needs a watchdog timeout of ${seconds} s, and a host's watchdog needs at least ${shortest} s; leave the flag out`,
+    );
+  return failover === "fast";
 }
 
 function networksOf(hosts: readonly HostCheck[]): string[] {
