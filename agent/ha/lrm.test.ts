@@ -110,7 +110,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
   let expiring = false;
   using noHost = new FakeHost();
   const log = pino({ level: "silent" });
-  const lrm = new Lrm({
+  const lrm: Lrm = new Lrm({
     node: "n1",
     clock,
     log,
@@ -152,7 +152,10 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
     }),
     isReplaced: async () => false,
     keeper: {
-      renewing: async (renew) => void (await renew()),
+      renewing: async (renew) => {
+        await parts.beforeRenewal?.(lrm, now / 1000);
+        await renew();
+      },
       arm: async () => {},
       disarm: async () => parts.disarm(now / 1000),
       expire: async () => {
@@ -191,6 +194,7 @@ interface Parts {
   readonly started?: (guest: string, second: number) => void;
   readonly relist?: () => void | Promise<void>;
   readonly settled?: (second: number) => boolean;
+  readonly beforeRenewal?: (lrm: Lrm, second: number) => Promise<void>;
 }
 
 const web = {
@@ -232,6 +236,19 @@ describe("the LRM of a host without quorum", () => {
     await live(10, () => isolated, parts(server));
     assert.equal(server.writtenAt.length, before);
   });
+});
+
+it("a renewal that waits for the keeper does not withdraw a start that is announced meanwhile", async () => {
+  const server = new LeaseServer();
+  const processes = new Map<string, string>();
+  const beforeRenewal = async (lrm: Lrm, second: number) => {
+    if (second < 4) return;
+    processes.set("web", "");
+    await lrm.sayNow(new AbortController().signal);
+  };
+  await live(5, () => ({ processes: new Map(processes) }), { server, armed: () => true, disarm() {}, beforeRenewal });
+  assert.deepEqual([...(parseRunningGuests(server.annotation(GUESTS_ANNOTATION))?.keys() ?? [])], ["web"]);
+  assert.equal(processes.size, 1);
 });
 
 describe("the LRM of a host that goes down", () => {

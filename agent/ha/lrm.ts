@@ -166,8 +166,7 @@ export class Lrm {
    */
   async sayNow(signal: AbortSignal): Promise<void> {
     const { lease, node } = this.#options;
-    const around = await this.#look();
-    await lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
+    const around = await this.#renew(signal);
     if (!around.quorate || !lease.isHeld || lease.sight.epoch !== this.#state.epoch)
       throw new QuorateError("LeaseNotHeld", `the Lease of ${node} is no longer held by its agent`);
   }
@@ -510,24 +509,35 @@ export class Lrm {
     if (membership !== this.#membership) this.#changedAt = [...this.#changedAt.slice(-2), now];
     this.#silentSince = silencesIn(around.membership).map((silentMs) => now - silentMs);
     this.#membership = membership;
-    const report = `${membership}\n${this.#mode}\n${formatRunningGuests(around.processes)}\n${around.moves}`;
     const { renewIntervalMs, lease, keeper } = this.#options;
     // Without quorum, the host lives by these renewals alone.
     const usual = around.quorate ? renewIntervalMs : renewIntervalMs / 2;
     const interval = this.#isClosing() ? CLOSING_RENEWAL_MS : usual;
-    if (report === this.#lastReport && now - this.#lastBeat < interval) return;
+    if (this.#reportOf(around) === this.#lastReport && now - this.#lastBeat < interval) return;
     await this.#attempt("renew the node's Lease", async () => {
       await keeper.renewing(async () => {
         const { renewedAt } = lease.sight;
-        await lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
+        await this.#renew(signal);
         return lease.isHeld && lease.sight.renewedAt !== renewedAt;
       });
       // The store may have gone back meanwhile. So everything is read anew, as after an acquisition.
       if (now - this.#lastBeat > this.#options.leaseMs()) this.#listedEpoch = undefined;
       this.#lastBeat = now;
-      this.#lastReport = report;
       return false;
     });
+  }
+
+  /** Nothing may be awaited between the observation and the write: an older list of guests would withdraw an announced start. */
+  async #renew(signal: AbortSignal): Promise<Looked> {
+    const around = await this.#look();
+    const report = this.#reportOf(around);
+    await this.#options.lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
+    this.#lastReport = report;
+    return around;
+  }
+
+  #reportOf({ membership, processes, moves }: Looked): string {
+    return `${reportWithoutAge(membership)}\n${this.#mode}\n${formatRunningGuests(processes)}\n${moves}`;
   }
 }
 
