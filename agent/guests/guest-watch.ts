@@ -17,7 +17,7 @@ import { isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts"
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { writeStatus } from "../runtime/index.ts";
+import { sharedCall, writeStatus } from "../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
@@ -80,8 +80,7 @@ export class GuestWatch {
   readonly #own = new Map<string, { guest: Guest; at: number }>();
   readonly #hangs = new Hangs();
   readonly #killing = new Set<string>();
-  #looking: Promise<void> | undefined;
-  #next: Promise<void> | undefined;
+  readonly #look = sharedCall(() => this.#ask());
 
   constructor(options: GuestWatchOptions) {
     this.#options = options;
@@ -226,20 +225,8 @@ export class GuestWatch {
   }
 
   /** The result is never older than the call. Calls during a running query share the next one. */
-  async look(): Promise<void> {
-    if (this.#looking === undefined) {
-      this.#looking = this.#ask().finally(() => {
-        this.#looking = undefined;
-      });
-      return this.#looking;
-    }
-    this.#next ??= this.#looking
-      .catch(() => undefined)
-      .then(() => {
-        this.#next = undefined;
-        return this.look();
-      });
-    return this.#next;
+  look(): Promise<void> {
+    return this.#look();
   }
 
   async #ask(): Promise<void> {

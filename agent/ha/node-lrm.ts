@@ -7,7 +7,7 @@ import { StartBar, StartRefused } from "../guests/index.ts";
 import type { LiveMoves } from "../migration/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
-import { patchStatus, writeStatus } from "../runtime/index.ts";
+import { patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
 import type { KeeperCare } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
 import { commanded, knownResults } from "./guests.ts";
@@ -124,11 +124,13 @@ export class NodeLrm {
   }
 
   #permitOf(gate: StartGate, guests: GuestWatch): StartPermit {
+    // The signals of all starts abort together, when the agent stops.
+    const renew = sharedCall((signal: AbortSignal) => this.#lrm.sayNow(signal));
     return {
       confirm: (guest, command, before) => gate.confirm(guest, command, before),
       announce: async (guest, signal) => {
         guests.expect(guest);
-        await this.#lrm.sayNow(signal).catch((error: unknown) => {
+        await renew(signal).catch((error: unknown) => {
           const { reason, message } = classify(error);
           throw new StartRefused(reason, `Guest "${guest}": its start can't be announced: ${message}`, {
             cause: error,

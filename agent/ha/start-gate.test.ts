@@ -31,10 +31,11 @@ const resource = (status: Partial<NonNullable<HAResource["status"]>> = {}): HARe
     status: { state: "Started", nodeName: "n1", command: { uid: "u1" }, ...status },
   }) as unknown as HAResource;
 
-function gate(leases: Lease[], asked = resource(), object = guest, isHeld = true): StartGate {
+function gate(leases: Lease[], asked = resource(), object = guest, isHeld = true, calls = {}): StartGate {
   const client = {
     list: async (type: unknown) => ({ items: type === LEASES ? leases : [], resourceVersion: "1" }),
     get: async (type: { kind: string }) => (type.kind === "Guest" ? object : asked),
+    ...calls,
   } as unknown as Pick<KubeApi, "get" | "list">;
   const own = { holder: "n1/b1", epoch: 3, bootId: "b1", beat: 5_000 };
   const clock = new ManualClock();
@@ -55,6 +56,24 @@ const elsewhere = lease("other", "someone", "{");
 describe("the gate before a start", () => {
   it("gives the Guest as it is", async () => {
     assert.equal(await gate([own, elsewhere, lease("n2", "n2/b7", "{}")]).confirm("web", "u1"), guest);
+  });
+
+  it("shares a read of the Leases only among starts that asked before it began", async () => {
+    const answers: ((leases: Lease[]) => void)[] = [];
+    const list = () => new Promise((resolve) => void answers.push((items) => resolve({ items })));
+    const shared = gate([], resource(), guest, true, { list });
+    const untilReads = async (count: number) => {
+      while (answers.length < count) await new Promise(setImmediate);
+    };
+    const early = [shared.confirm("web", "u1"), shared.confirm("web", "u1")];
+    await untilReads(1);
+    const late = [1, 2].map(() => assert.rejects(shared.confirm("web", "u1"), { reason: "RunsElsewhere" }));
+    answers[0]?.([own]);
+    assert.deepEqual(await Promise.all(early), [guest, guest]);
+    await untilReads(2);
+    answers[1]?.([own, lease("n2", "n2/b7", '{"web":""}')]);
+    await Promise.all(late);
+    assert.equal(answers.length, 2);
   });
 
   it("does not open while another node says that it runs the guest", async () => {

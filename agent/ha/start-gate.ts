@@ -15,6 +15,7 @@ import type { KubeApi } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import { StartRefused } from "../guests/index.ts";
+import { sharedCall } from "../runtime/index.ts";
 import { hasOnBoot, standingResource } from "./guests.ts";
 import type { NodeLease } from "./node-lease.ts";
 import { readNodeLeases } from "./node-leases.ts";
@@ -40,6 +41,7 @@ export class StartGate {
   readonly #options: StartGateOptions;
   /** The beats of all Leases, and when they were read. They are read when this agent's present series of renewals begins. */
   #began: { readonly beats: ReadonlyMap<string, string>; readonly at: number } | undefined;
+  readonly #readLeases = sharedCall(() => readNodeLeases(this.#options.client, this.#options.namespace));
 
   constructor(options: StartGateOptions) {
     this.#options = options;
@@ -87,7 +89,7 @@ export class StartGate {
     const { own } = lease;
     const key = { namespace, name: guest };
     const [leases, object, resource] = await Promise.all([
-      readNodeLeases(client, namespace),
+      this.#readLeases(),
       client.get(GUESTS, key),
       client.get(HA_RESOURCES, key),
     ]).catch(unreadable(guest));

@@ -19,6 +19,7 @@ export {
   text,
   textThat,
 } from "./schema.ts";
+export { sharedCall } from "./shared-call.ts";
 export { sideBySide } from "./side-by-side.ts";
 export { StateFile } from "./state-file.ts";
 export { patchStatus, writeStatus } from "./status-writer.ts";
