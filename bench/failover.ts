@@ -14,14 +14,21 @@ const RECOVERED_WITHIN_MS = 120_000;
 /** After the installation, the hosts still have much to do. */
 const SETTLE_MS = 30_000;
 
-/** @param options.losses keys of `LOSSES` */
-export async function failover(options: { runs: number; hosts: number; losses: readonly string[] }): Promise<void> {
+/** @param options.losses keys of `LOSSES`. @param options.timings of the Cluster's spec */
+export async function failover(options: {
+  runs: number;
+  hosts: number;
+  losses: readonly string[];
+  timings: object;
+}): Promise<void> {
   const { runs, hosts } = options;
   const losses = lossesNamed(options.losses);
   const progress = (line: string) => process.stderr.write(`    ${line}\n`);
   const lab = await labUp({ hosts, name: "failovers", onReset: { reboot: false, delaySeconds: 0 }, progress });
   try {
-    const installed = await installSharedGuest(lab);
+    const installed = await installSharedGuest(lab, (object) =>
+      object.kind === "Cluster" ? { ...object, spec: { ...object.spec, ...options.timings } } : object,
+    );
     for (const host of lab.hosts) await untilOnline(installed, host);
     await systemClock.sleep(SETTLE_MS);
     const rows = await loseHosts({ losses, runs, progress }, (loss) => lose(loss, lab, installed));

@@ -1,7 +1,6 @@
 /** Hosts of a lab with Pacemaker, and SBD without a shared disk, as Debian has them. Nothing of Quorate runs there. */
 import { writeFileSync } from "node:fs";
 import { nodeList } from "../e2e/scenarios/lab-corosync.ts";
-import { TICK, writeTickService } from "../e2e/scenarios/tick-service.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 
 export const PACEMAKER_PACKAGES = ["pacemaker", "pacemaker-cli-utils", "sbd"];
@@ -20,17 +19,26 @@ const SETTINGS = [
   ["--type=crm_config", "--name=stonith-watchdog-timeout", "--update=-1"],
   ["--type=rsc_defaults", "--name=resource-stickiness", "--update=1"],
 ];
-const RESOURCE = `<primitive id="tick" class="systemd" type="${TICK.replace(".service", "")}"/>`;
 
-/** Makes the hosts of a lab with `PACEMAKER_PACKAGES` one cluster that runs the service of `tick-service.ts`. */
-export async function startPacemaker(lab: Lab): Promise<void> {
-  await writeTickService(lab);
+/**
+ * Makes the hosts of a lab with `PACEMAKER_PACKAGES` one cluster that runs these services.
+ * @param units by the ids of their resources, without `.service`
+ * @param home the host that all of them prefer
+ */
+export async function startPacemaker(lab: Lab, units: Readonly<Record<string, string>>, home?: string): Promise<void> {
   for (const host of lab.hosts) writeFileSync(host.diskPath("/etc/corosync/corosync.conf"), corosyncConfiguration(lab));
   await Promise.all(lab.hosts.map(joinPacemaker));
   await untilSettled(lab);
   const [first] = lab.hosts;
   for (const setting of SETTINGS) await first?.run("crm_attribute", setting, { timeoutMs: COMMAND_MS });
-  await first?.run("cibadmin", ["--create", "--scope=resources", `--xml-text=${RESOURCE}`], { timeoutMs: COMMAND_MS });
+  const set = (scope: string, xml: string) =>
+    first?.run("cibadmin", ["--replace", `--scope=${scope}`, `--xml-text=<${scope}>${xml}</${scope}>`], {
+      timeoutMs: COMMAND_MS,
+    });
+  if (home !== undefined)
+    await set("constraints", `<rsc_location id="home" rsc-pattern=".*" node="${home}" score="100"/>`);
+  const resources = Object.entries(units).map(([id, unit]) => `<primitive id="${id}" class="systemd" type="${unit}"/>`);
+  await set("resources", resources.join(""));
   await untilSettled(lab);
 }
 

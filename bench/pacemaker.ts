@@ -1,6 +1,6 @@
 /** As `failover.ts`, with hosts that have Pacemaker and SBD in place of Quorate. */
 
-import { tickRanTwice, tickStartedOn } from "../e2e/scenarios/tick-service.ts";
+import { TICK, tickRanTwice, tickStartedOn, writeTickService } from "../e2e/scenarios/tick-service.ts";
 import { type Lab, type LabHost, labUp } from "../lab/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } from "./losses.ts";
@@ -35,7 +35,8 @@ export async function failoverOfPacemaker(options: {
     progress,
   });
   try {
-    await startPacemaker(lab);
+    await writeTickService(lab);
+    await startPacemaker(lab, { tick: TICK.replace(".service", "") });
     const rows = await loseHosts({ losses, runs, progress }, (loss) => lose(loss, lab));
     const versions = await pacemakerVersions(lab);
     printRecoveries(

@@ -1,6 +1,7 @@
 /** `make bench`: measurements as tables. Nothing passes or fails here by how long it took. */
 
 import { parseArgs } from "node:util";
+import { profileTimings } from "../e2e/scenarios/failover-profile.ts";
 import { whyNoControlPlane } from "../kube/testing/control-plane/index.ts";
 import { whyNoLab } from "../lab/index.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
@@ -8,6 +9,7 @@ import { atRest } from "./at-rest.ts";
 import { backups } from "./backups.ts";
 import { containers } from "./containers.ts";
 import { failover } from "./failover.ts";
+import { failoverOfMany } from "./failover-many.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
 import { joins } from "./joins.ts";
@@ -38,7 +40,11 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --runs N         of each loss [3]; the documented run has 20
       --hosts N        how many [3]
       --losses LIST    of cut, power, frozen, network, corosync [all]
+      --failover NAME  Quorate's profile, fast or default [default]
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options
+  failover-many    a host with many services is cut off: seconds until the last one runs, beside Pacemaker, in two labs (root; minutes)
+      --guests N       how many [50 here]
+      --failover NAME  Quorate's profile, fast or default [default]
   live             live migration beside virsh and stop-and-move: seconds, downtime and bytes, in a lab (root; minutes)
       --runs N         medians of so many rounds [3]
       --links LIST     Mbit/s of the link, each with a table; 0 for no limit [1000,0]
@@ -118,13 +124,14 @@ const { values, positionals } = parseArgs({
     hosts: { type: "string" },
     links: { type: "string", default: "1000,0" },
     losses: { type: "string" },
+    failover: { type: "string" },
     bin: { type: "string" },
     profile: { type: "string" },
     help: { type: "boolean", short: "h" },
   },
 });
 
-type Count = Exclude<keyof typeof values, "bin" | "help" | "links" | "losses" | "profile" | "running">;
+type Count = Exclude<keyof typeof values, "bin" | "failover" | "help" | "links" | "losses" | "profile" | "running">;
 
 function count(option: Count, unlessGiven?: number): number {
   const value = Number(values[option] ?? unlessGiven);
@@ -152,13 +159,18 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
   },
   failover: () => {
     const why = whyNoLab();
-    if (why === undefined) return failover(losing());
+    if (why === undefined) return failover({ ...losing(), timings: profileTimings(values.failover) });
     console.log(`\nfailover: not run: ${why}`);
   },
   "failover-pacemaker": () => {
     const why = whyNoLab();
     if (why === undefined) return failoverOfPacemaker(losing());
     console.log(`\nfailover-pacemaker: not run: ${why}`);
+  },
+  "failover-many": () => {
+    const why = whyNoLab();
+    if (why !== undefined) return console.log(`\nfailover-many: not run: ${why}`);
+    return failoverOfMany({ guests: count("guests", 50), timings: profileTimings(values.failover) });
   },
   live: () => {
     const why = whyNoLab();

@@ -2,6 +2,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Lab, type LabHost, waitFor } from "../../lab/index.ts";
 import { Installed, type Manifest } from "../../lab/installed/index.ts";
+import { profileTimings } from "./failover-profile.ts";
 
 /** Below /srv/shared of every host: the storage that all share, so that the guest can start anywhere, any number of times. */
 export const SHARED = "guests";
@@ -30,7 +31,7 @@ function shared(object: Manifest): Manifest {
   const { spec = {} } = object;
   if (object.kind === "Cluster") {
     const storage = { name: SHARED, type: "Directory", path: `/srv/shared/${SHARED}`, shared: true };
-    return { ...object, spec: { ...spec, storages: [storage] } };
+    return { ...object, spec: { ...spec, storages: [storage], ...profileTimings() } };
   }
   if (object.kind === "Guest") {
     const volumes = [

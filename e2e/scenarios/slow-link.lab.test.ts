@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { FAST_FAILOVER } from "../../crds/index.ts";
 import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { Installed } from "../../lab/installed/index.ts";
 import { systemClock } from "../../lib/clock.ts";
+import { profileTimings } from "./failover-profile.ts";
 import { LabVolume, STORAGES } from "./lab-volume.ts";
 import { sceneOf } from "./scene.ts";
 
@@ -13,7 +13,6 @@ const LINK_BYTES = 50e6 / 8;
 /** One queue for all traffic, with room for 1000 frames as in a network card: 240 ms when it is full. */
 const QUEUE = ["root", "tbf", "rate", "50mbit", "burst", "32k", "limit", `${1000 * 1514}`];
 const PATIENCE_MS = 600_000;
-const TIMINGS = process.env.QUORATE_FAILOVER === "fast" ? FAST_FAILOVER : {};
 
 /** n1 sends to two nodes, and n2 receives from two. */
 const GUESTS = Array.from({ length: 20 }, (_, index) => {
@@ -32,7 +31,7 @@ async function install(lab: Lab): Promise<Installed> {
     // The usual congestion control fills queues. That of this machine may be a gentler one.
     await host.run("ip", ["route", "replace", LINK.network, "dev", "eth0", "congctl", "cubic"]);
   }
-  await installed.applyCluster({ links: [LINK], storages: STORAGES, ...TIMINGS });
+  await installed.applyCluster({ links: [LINK], storages: STORAGES, ...profileTimings() });
   const volumes = [{ name: "root", storageName: "trees", size: "32Mi" }];
   await installed.apply(
     ...GUESTS.flatMap(({ name, vmid, home }) => [
