@@ -127,7 +127,7 @@ export class GuestOwner {
     };
     try {
       await permit.announce(name, signal);
-      await permit.confirm(name, command, guest);
+      if (definition.volumes.length > 0) await permit.confirm(name, command, guest);
       const disks = await activateVolumes(host, definition, storage);
       await drivers.start(definition, { disks, media, signal, launch });
     } finally {
