@@ -153,6 +153,8 @@ function driverParts(options: NodeAgentOptions & Replaced, { caches, events }: H
   return { storages, machines, media, drivers, images, locks };
 }
 
+const TO_START: ReadonlySet<string> = new Set(["Queued", "RequestStart", "Started", "Fence", "Recovery"]);
+
 /** What runs on the host, and what its disks hold. */
 function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const { clock, host, log, namespace } = options;
@@ -185,6 +187,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     health,
     guests: () => caches.guests(),
     migrations: marks,
+    isToStart: (name) => isKeptRunning(name) && TO_START.has(caches.record(name)?.state ?? "Queued"),
     runOnDisks: (guest) => Math.max(0, ...inventory.disksOf(guest).map(({ run = 0 }) => run)),
     whySpared: (guest) =>
       whyHangIsSpared(guest, caches.cluster(), caches.resource(guest.metadata.name), inventory.storages),

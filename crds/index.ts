@@ -235,6 +235,7 @@ export {
   type Selectable,
 } from "./rules/resolved-rules.ts";
 export { type KeepRules, retained } from "./rules/retention.ts";
+export { isJustCreated, ROUTINE_WAIT_MS } from "./rules/routine-waits.ts";
 export { isSelected, type Selector } from "./rules/selector.ts";
 export {
   CONSOLE_PRINTED,

@@ -52,7 +52,12 @@ export const RESTORED_DEFECTS: Readonly<Record<string, Defect>> = {
     plant: (): Seams => ({
       starts: (options, caches) => {
         caches.relist = async () => undefined;
-        const permit = () => ({ ...options.permit(), confirm: async (guest: string) => caches.guest(guest) as Guest });
+        const permit = () => ({
+          ...options.permit(),
+          confirm: async (guest: string) => caches.guest(guest) as Guest,
+          // Its write names the Guest's revision, so it would refuse an outdated one too.
+          intend: async () => undefined,
+        });
         return { ...options, permit };
       },
     }),

@@ -17,7 +17,7 @@ import { isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts"
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { sharedCall, writeStatus } from "../runtime/index.ts";
+import { KeyedMutex, sharedCall, writeStatus } from "../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
@@ -25,6 +25,7 @@ import type { Guests } from "./guests.ts";
 import { Hangs } from "./hangs.ts";
 import type { GuestHealth } from "./health.ts";
 import type { HostMemory } from "./memory.ts";
+import { PendingStarts } from "./pending-starts.ts";
 import { StartRefused } from "./start-refused.ts";
 import { CRASH_LOOP } from "./unit-faults.ts";
 
@@ -48,6 +49,8 @@ export interface GuestWatchOptions {
   readonly migrations?: { has(guest: string): boolean; isUnsettled(guest: string): boolean };
   /** Why a guest is not killed when it hangs [all of this node are]. */
   readonly whySpared?: (guest: Guest) => string | undefined;
+  /** HA is about to start the guest, or keeps it running [no]. */
+  readonly isToStart?: (guest: string) => boolean;
   /** A guest has a fault that it did not have before. */
   readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
@@ -80,6 +83,8 @@ export class GuestWatch {
   readonly #own = new Map<string, { guest: Guest; at: number }>();
   readonly #hangs = new Hangs();
   readonly #killing = new Set<string>();
+  readonly #pending = new PendingStarts();
+  readonly #reporting = new KeyedMutex();
   readonly #look = sharedCall(() => this.#ask());
 
   constructor(options: GuestWatchOptions) {
@@ -286,37 +291,53 @@ export class GuestWatch {
    * the way. Then the rest waits for the next answer: the host did say what runs, so nothing is shown as unknown.
    */
   async report(): Promise<void> {
-    const { guests, node, clock, log } = this.#options;
+    const { guests, node, clock } = this.#options;
     const isAnswered = this.#isFresh();
     for (const [name, { at }] of this.#own) if (clock.elapsedMs() - at > OWN_WRITE_MS) this.#own.delete(name);
     for (const cached of guests()) {
       if (isAnswered && !this.#isFresh()) return;
-      const guest = this.latest(cached);
-      if (guest.status?.nodeName !== node) {
-        this.#written.delete(guest.metadata.name);
-        this.#hangs.forget(guest.metadata.name);
-        this.#options.health?.startEnded(guest.metadata.name);
+      const { name } = cached.metadata;
+      if (this.latest(cached).status?.nodeName === node) {
+        await this.#reporting.run(name, () => this.#report(this.latest(cached)));
         continue;
       }
-      if (this.#options.migrations?.isUnsettled(guest.metadata.name)) continue;
-      const seen = this.#states.get(guest.metadata.name);
-      const status = await this.#status(guest, seen, rfc3339(clock.wallMs()));
-      const text = JSON.stringify(status);
-      const isWritten = this.#written.get(guest.metadata.name) === text && guest.status?.state !== undefined;
-      if (isWritten && !this.#wasWithdrawn(guest)) continue;
-      try {
-        // A run is counted once, whoever else writes the Guest meanwhile.
-        const isCounted = status.run?.number !== guest.status?.run?.number;
-        await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
-        this.#written.set(guest.metadata.name, text);
-        const fault = newFault(guest, status);
-        if (fault !== undefined) this.#options.onFault?.(guest, fault);
-      } catch (error) {
-        log.warn(
-          { guest: guest.metadata.name, reason: classify(error).reason },
-          `Guest.status not written: ${classify(error).message}`,
-        );
-      }
+      this.#written.delete(name);
+      this.#pending.forget(name);
+      this.#hangs.forget(name);
+      this.#options.health?.startEnded(name);
+    }
+  }
+
+  /** Reports a guest that has just started, ahead of the command's result. So the CRM records both in one write. */
+  async reportStarted(name: string): Promise<void> {
+    const { guests, node } = this.#options;
+    await this.look();
+    await this.#reporting.run(name, async () => {
+      const cached = guests().find(({ metadata }) => metadata.name === name);
+      const guest = cached && this.latest(cached);
+      if (guest?.status?.nodeName === node) await this.#report(guest);
+    });
+  }
+
+  async #report(guest: Guest): Promise<void> {
+    const { clock, log, migrations, isToStart } = this.#options;
+    const { name } = guest.metadata;
+    if (migrations?.isUnsettled(name)) return;
+    const status = await this.#status(guest, this.#states.get(name), rfc3339(clock.wallMs()));
+    const text = JSON.stringify(status);
+    const isWritten = this.#written.get(name) === text && guest.status?.state !== undefined;
+    if (isWritten && !this.#wasWithdrawn(guest)) return;
+    if (isToStart?.(name) && this.#pending.defers(guest, status, clock.elapsedMs())) return;
+    try {
+      // A run is counted once, whoever else writes the Guest meanwhile.
+      const isCounted = status.run?.number !== guest.status?.run?.number;
+      await this.#write(guest, status, isCounted ? { resourceVersion: guest.metadata.resourceVersion } : {});
+      this.#written.set(name, text);
+      this.#pending.forget(name);
+      const fault = newFault(guest, status);
+      if (fault !== undefined) this.#options.onFault?.(guest, fault);
+    } catch (error) {
+      log.warn({ guest: name, reason: classify(error).reason }, `Guest.status not written: ${classify(error).message}`);
     }
   }
 

@@ -536,8 +536,9 @@ export class Lrm {
     return around;
   }
 
+  /** A change of this is reported at once. The start times of guests decide nothing, so they wait for the next renewal. */
   #reportOf({ membership, processes, moves }: Looked): string {
-    return `${reportWithoutAge(membership)}\n${this.#mode}\n${formatRunningGuests(processes)}\n${moves}`;
+    return `${reportWithoutAge(membership)}\n${this.#mode}\n${[...processes.keys()].sort()}\n${moves}`;
   }
 }
 

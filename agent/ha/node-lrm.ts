@@ -54,9 +54,11 @@ export class NodeLrm {
   constructor(options: NodeLrmOptions) {
     const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, look, onMode } = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
-    this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, () => {
+    this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
       const poke = () => this.poke();
-      void guests.look().then(poke, poke);
+      // A start has queried the host already.
+      if (hasStarted) poke();
+      else void guests.look().then(poke, poke);
     });
     // Read at each use: the cluster's timings and limits change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;

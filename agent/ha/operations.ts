@@ -48,6 +48,8 @@ export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): 
       shutdowns.forget(guest);
       if (staysOff) throw shutDown(guest);
       await owner.start(guest, ...how);
+      // The periodic report makes up for a failure.
+      await guests.reportStarted(guest).catch(() => undefined);
     },
     stop: (...asked) => owner.stop(...asked),
     handOver: (...asked) => owner.handOver(...asked),

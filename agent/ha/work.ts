@@ -31,13 +31,13 @@ export class WorkTable {
   readonly #clock: Clock;
   readonly #operations: GuestOperations;
   readonly #log: Logger;
-  readonly #onEnd: () => void;
+  readonly #onEnd: (hasStarted: boolean) => void;
   readonly #entries = new Map<string, LrmWork>();
   readonly #abort = new AbortController();
   /** Ends the running move of a guest. */
   readonly #moves = new Map<string, AbortController>();
 
-  constructor(operations: GuestOperations, clock: Clock, log: Logger, onEnd: () => void) {
+  constructor(operations: GuestOperations, clock: Clock, log: Logger, onEnd: (hasStarted: boolean) => void) {
     this.#clock = clock;
     this.#operations = operations;
     this.#log = log;
@@ -88,7 +88,7 @@ export class WorkTable {
         ...more,
       });
       this.#log.info({ guest, uid, action: task.action, outcome, message }, `${task.action} ended`);
-      this.#onEnd();
+      this.#onEnd(task.action === "start" && outcome === "Ok");
     };
     const move = new AbortController();
     if (task.action === "move") this.#moves.set(guest, move);

@@ -102,6 +102,15 @@ describe("a new guest", () => {
     for (const node of ["n1", "n2", "n3"]) assert.equal(written.split(`"nodeName":"${node}"`).length - 1, 10);
   });
 
+  test("reports that the hosts are being asked only when that lasts", () => {
+    const createdAt = (ms: number) => {
+      const web = guest("web");
+      const metadata = { ...web.metadata, creationTimestamp: new Date(ms).toISOString() };
+      return plan(snapshot([], { guests: [{ ...web, metadata }] }));
+    };
+    assert.deepEqual([createdAt(-2_000), createdAt(-10_000)], [[], ['Guest web: "HostsAsked"']]);
+  });
+
   test("waits while a restored store is compared with the hosts, or the Cluster is not adopted", () => {
     const [cluster] = snapshot([]).clusters;
     const clusters = (status: object) => ({ clusters: [{ ...cluster, status }] });

@@ -4,10 +4,12 @@ import {
   type Cluster,
   type ClusterNode,
   chosenNodeOf,
+  findCondition,
   GUESTS,
   type Guest,
   HA_RESOURCES,
   isAdopted,
+  isJustCreated,
   MANAGERS,
   PROVISIONED_ANNOTATION,
   theCluster,
@@ -170,6 +172,8 @@ function tellPlace(regarding: Guest, place: Given | undefined): Work[] {
 /** Why the guest has no node. Its agent says the condition later. */
 function say(guest: Guest, verdict: Verdict | undefined, wall: string): Work[] {
   if (verdict === undefined || "given" in verdict) return [];
+  const isRoutine = verdict.reason === "HostsAsked" && findCondition(guest, "Ready") === undefined;
+  if (isRoutine && isJustCreated(guest, Date.parse(wall))) return [];
   const ready = { type: "Ready", status: "False", ...verdict } as const;
   const write = conditionWrite(GUESTS, guest, ready, MANAGERS.guests, wall);
   return write === undefined ? [] : [write];

@@ -12,7 +12,9 @@ export function tellEvent(
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },
 ): void {
   log.info({ class: event.class, kind: event.kind, subject: event.subject, ...event.data }, event.message);
-  if (event.class === "role") return;
+  // The event before this one has the request, and the agent's next one the start.
+  const isImplied = event.kind === "guest.state" && event.data.from === "RequestStart" && event.data.to === "Started";
+  if (event.class === "role" || isImplied) return;
   const objects = { guest: [...resources, ...guests], node: nodes, cluster: [] }[event.about];
   const about = event.about === "cluster" ? cluster : objects.find(({ metadata }) => metadata.name === event.subject);
   if (about === undefined) return;

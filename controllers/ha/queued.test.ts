@@ -8,8 +8,9 @@ import type { CrmState } from "./step/index.ts";
 
 const now = "2026-01-01T00:00:00Z";
 const guest = { metadata: { name: "web" }, spec: {}, status: { nodeName: "n1" } };
-const said = ({ spec = {}, status = {}, guests = [guest] as object[], taken = false, quorate = true }) => {
-  const metadata = { name: "web", namespace: "lab", resourceVersion: "7", generation: 2 };
+const said = ({ spec = {}, status = {}, guests = [guest] as object[], taken = false, quorate = true, age = 60 }) => {
+  const creationTimestamp = new Date(Date.parse(now) - age * 1000).toISOString();
+  const metadata = { name: "web", namespace: "lab", resourceVersion: "7", generation: 2, creationTimestamp };
   const objects = {
     guests,
     resources: [{ metadata, spec, status }],
@@ -32,6 +33,15 @@ describe("an HAResource that is not under HA yet", () => {
     assert.deepEqual(words, ["Ready False GuestNotFound", "Error False NoError"]);
     assert.equal(write?.object.metadata.resourceVersion, "7", "what a leader has written since is not lost");
     assert.deepEqual(said({ guests: [], status: statusOf(write) ?? {} }), [], "once");
+  });
+
+  it("reports a routine wait for a node only when it lasts, and an obstacle at once", () => {
+    const unbound = { ...guest, status: {} };
+    const writes = (age: number, object = unbound) => said({ guests: [object], age }).length;
+    assert.deepEqual([writes(1), writes(10), writes(-3600)], [0, 1, 1]);
+    const conditions = [{ type: "Ready", reason: "NoNodeFits", message: "no node has 4Gi" }];
+    assert.equal(writes(1, { ...guest, status: { conditions } }), 1);
+    assert.equal(said({ guests: [], age: 1 }).length, 1);
   });
 
   it("waits for the first quorum with a status that is Unknown", () => {

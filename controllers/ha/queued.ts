@@ -1,5 +1,5 @@
 /** What is said of an HAResource before anything is decided of its guest. Pure. */
-import { findCondition, HA_RESOURCES, type HAResource, MANAGERS } from "../../crds/index.ts";
+import { findCondition, HA_RESOURCES, type HAResource, isJustCreated, MANAGERS } from "../../crds/index.ts";
 import { applyStatus, identityOf, type Write } from "../../kube/index.ts";
 import { named } from "../../lib/named.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
@@ -20,11 +20,16 @@ export function isQueued({ status }: Pick<HAResource, "status">): boolean {
  */
 export function queuedWrites(objects: ClusterObjects, state: CrmState, quorate: boolean, wall: string): Write[] {
   const lacking = new Map(complaints(objects).map((complaint) => [complaint.resource.metadata.name, complaint]));
+  const unplaced = new Set(
+    objects.guests.flatMap((guest) => (findCondition(guest, "Ready") ? guest.metadata.name : [])),
+  );
   return objects.resources.flatMap((resource) => {
     const { name, deletionTimestamp } = resource.metadata;
     const isLeftAlone = resource.spec.state === "Ignored" || deletionTimestamp !== undefined;
     if (isLeftAlone || !isQueued(resource) || named(state.guests, name) !== undefined) return [];
     const { reason, message } = lacking.get(name) ?? waiting(quorate);
+    const isRoutine = reason === "Queued" || (reason === "GuestNotBound" && !unplaced.has(name));
+    if (isRoutine && resource.status?.state === undefined && isJustCreated(resource, Date.parse(wall))) return [];
     const status = lacking.has(name) ? "False" : "Unknown";
     return queuedWrite(resource, { type: "Ready", status, reason, message }, wall) ?? [];
   });

@@ -29,7 +29,6 @@ describe("kubectl describe haresource", { skip }, () => {
     await world.until("the failover", async () => (await web1())?.lastFailover?.startTime !== undefined);
     const story = [
       "Adopted: guest web1 on node n1 is under HA now",
-      "StateChanged: guest web1: RequestStart -> Started on n1",
       "StateChanged: guest web1: Started -> Fence: its node is lost; it starts elsewhere as soon as that node is proven off",
       "StateChanged: guest web1: Fence -> Recovery: its node is fenced, or lacks its data; it gets another node now",
       "Recovered: guest web1 of node n1 is recovered on node n2",

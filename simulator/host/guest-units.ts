@@ -40,6 +40,8 @@ export interface GuestUnitsParts {
 /** The guests of a simulated host: they start, stop and fail as the scenario says, and take their time. The driver of services lists them all. */
 export class GuestUnits implements GuestDriver {
   readonly #parts: GuestUnitsParts;
+  /** By the moment of a start. Each reading advances the simulated wall clock, so a second one could give another time. */
+  readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;
   readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };
@@ -63,14 +65,14 @@ export class GuestUnits implements GuestDriver {
       if (all.hangs(name, node)) return { state: "Unknown", unresponsive: "Hangs" };
       const since = all.startedAt(name, node);
       if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
-      const startedAt = rfc3339(agent.wallMs() - (agent.time.now - since));
+      const startedAt = this.#startTimes.get(since) ?? rfc3339(agent.wallMs() - (agent.time.now - since));
+      this.#startTimes.set(since, startedAt);
       return { state: "Running", startedAt, ...(this.#parts.disks.lacksRoom(name, node) && { fault: NO_SPACE }) };
     });
   }
 
   async start({ name, volumes }: GuestDefinition, { launch }: StartOptions): Promise<void> {
-    // It records where the newest data are.
-    if (this.name === "QEMU" || this.#parts.disks.writers.has(name)) await launch?.();
+    await launch?.();
     this.#parts.disks.attach(name, volumes);
     return this.#told(this.#start(name));
   }
