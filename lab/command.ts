@@ -21,9 +21,11 @@ const USAGE = `usage: quorate lab COMMAND [ARGUMENT ...] [--name LAB]
 Real hosts on this machine (Linux, root): complete Debian systems in containers, with corosync, kubelet, storage and QEMU.
 
   up [--hosts N] [--installed] [--services] [--agent DaemonSet|SystemdUnit] [--on-reset reboot|off]
+     [--control-plane external|hosts]
                                 bring up hosts n1 to nN [3] and a control plane;
                                 --installed: with Quorate on them and an image of Debian, ready for the pages of docs/
                                 --services: with a kube-proxy on each, for addresses of Services
+                                --control-plane hosts: kubeadm sets it up on n1 to n3, instead of beside them
   status                        show the hosts and the network faults
   down [--all]                  stop and remove the lab, including leftovers of a crash
   exec HOST COMMAND [ARG ...]   run a command in a host (--name goes before it)
@@ -41,7 +43,7 @@ Real hosts on this machine (Linux, root): complete Debian systems in containers,
   on-reset HOST reboot|off [--delay SECONDS]
                                 what happens after a watchdog reset [reboot after 3]
   watchdog HOST                 print its watchdog's log, as JSON lines
-  api pause|resume|stop|start   the API server
+  api pause|resume|stop|start   the external API server
   load-image [ARCHIVE]          put a container image into every host [built from this checkout]
   lockcheck FILE                exit status 1 when a guest was seen running twice on this witness disk
 
@@ -56,6 +58,7 @@ const OPTIONS = {
   installed: { type: "boolean", default: false },
   services: { type: "boolean", default: false },
   agent: { type: "string", default: "DaemonSet" },
+  "control-plane": { type: "string", default: "external" },
   "on-reset": { type: "string", default: "reboot" },
   delay: { type: "string", default: "3" },
   link: { type: "string" },
@@ -131,6 +134,7 @@ async function up(_words: string[], values: Values): Promise<void> {
     name: values.name,
     agent,
     services: values.services,
+    controlPlane: oneOf(values["control-plane"], ["external", "hosts"], "--control-plane"),
     prebuilt: true,
     onReset: policy(values["on-reset"], values),
   });

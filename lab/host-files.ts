@@ -33,13 +33,19 @@ export interface HostParts {
   debianRoot: string;
   programs: Record<string, string>;
   guestImages: string;
-  pauseImage: string;
+  /** Archives that containerd imports at its start, by the last part of the image's name. */
+  containerImages: Record<string, string>;
 }
 
 /** The names of the programs a lab's hosts need. */
 export function hostPrograms(record: LabRecord): ToolName[] {
   if (record.agent !== "DaemonSet") return [];
-  return [...NODE_PROGRAMS, ...CNI_PLUGINS, ...(record.services === true ? ["kube-proxy" as const] : [])];
+  return [
+    ...NODE_PROGRAMS,
+    ...CNI_PLUGINS,
+    ...(record.services === true ? ["kube-proxy" as const] : []),
+    ...(record.controlPlane === "hosts" ? ["kubeadm" as const] : []),
+  ];
 }
 
 /** Makes the layer that all hosts of a lab share, between Debian and their own disks. Large files are hard links. */
@@ -62,7 +68,8 @@ export function makeLayer(record: LabRecord, files: LabLayout, parts: HostParts,
     place(parts.programs[name] ?? name, join(layer, isPlugin ? "opt/cni/bin" : "usr/local/bin", name));
   }
   for (const image of imageFiles) place(join(parts.guestImages, image), join(layer, "var/lib/quorate/images", image));
-  place(parts.pauseImage, join(layer, "opt/images/pause.tar"));
+  for (const [name, archive] of Object.entries(parts.containerImages))
+    place(archive, join(layer, `opt/images/${name}.tar`));
 
   const addresses = hostNames(record.hosts).map((host, index) => `${hostAddress(index + 1, 0)} ${host}`);
   writeFileSync(

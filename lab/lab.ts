@@ -20,23 +20,31 @@ export class Lab implements AsyncDisposable {
   readonly hosts: readonly LabHost[];
   /** Path of the kubeconfig of an administrator, for programs on this machine. */
   readonly kubeconfig: string;
-  /** The API server and what may be done to it (stop, start, pause, resume). Its own kubeconfig holds only inside the lab. */
-  readonly controlPlane: LocalControlPlane;
   readonly record: LabRecord;
   readonly #inside: CommandPrefix;
+  readonly #external: LocalControlPlane | undefined;
 
   /** Use `openLab` or `labUp`. */
-  constructor(record: LabRecord, holder: ProcessIdentity, controlPlane: LocalControlPlane) {
+  constructor(record: LabRecord, holder: ProcessIdentity, external?: LocalControlPlane) {
     const files = layout(record.name);
     const cgroups = new LabCgroups(record.name);
     const inside = insidePrefix(holder, cgroups);
     this.name = record.name;
     this.record = record;
     this.kubeconfig = files.kubeconfig;
-    this.controlPlane = controlPlane;
+    this.#external = external;
     this.#inside = inside;
     this.hosts = hostNames(record.hosts).map(
       (host, index) => new LabHost({ lab: record.name, host, files, cgroups, inside }, index + 1, holder),
+    );
+  }
+
+  /** The external API server and what may be done to it (stop, start, pause, resume). Its own kubeconfig holds only inside the lab. */
+  get controlPlane(): LocalControlPlane {
+    if (this.#external !== undefined) return this.#external;
+    throw new QuorateError(
+      "NotSupported",
+      `the control plane of lab "${this.name}" runs on its hosts; cut or freeze those`,
     );
   }
 
@@ -99,8 +107,8 @@ export class Lab implements AsyncDisposable {
   /** Ends every fault that can be ended: cuts, frozen hosts, a paused API server; and powers every host on. */
   async healAll(): Promise<void> {
     await healAll(this.#inside);
-    this.controlPlane.resumeApiServer();
-    await this.controlPlane.startApiServer();
+    this.#external?.resumeApiServer();
+    await this.#external?.startApiServer();
     await Promise.all(
       this.hosts.map(async (host) => {
         if (host.isFrozen()) await host.thaw();
@@ -131,6 +139,7 @@ export function findLab(name: string): Lab | undefined {
   const record = readRecord(name);
   const holder = record?.holder;
   const controlPlane = openControlPlane(controlPlaneName(name));
-  if (record === undefined || holder === undefined || controlPlane === undefined) return undefined;
+  if (record === undefined || holder === undefined) return undefined;
+  if (controlPlane === undefined && record.controlPlane !== "hosts") return undefined;
   return processLives(holder) ? new Lab(record, holder, controlPlane) : undefined;
 }

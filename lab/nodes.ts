@@ -4,10 +4,11 @@ import { dump, load } from "js-yaml";
 import { type LocalControlPlane, startLocalControlPlane } from "../kube/testing/control-plane/index.ts";
 import type { Progress } from "../tools/index.ts";
 import type { LabHost } from "./host.ts";
+import { CONTROL_PLANE_HOSTS } from "./kubeadm.ts";
 import type { Lab } from "./lab.ts";
-import { CONTROL_PLANE_ADDRESS, SERVICE_CIDR } from "./network.ts";
+import { CONTROL_PLANE_ADDRESS, hostAddress, SERVICE_CIDR } from "./network.ts";
 import type { CommandPrefix } from "./run.ts";
-import { controlPlaneName, type LabLayout } from "./state.ts";
+import { controlPlaneName, type LabLayout, type LabRecord } from "./state.ts";
 import { waitFor } from "./wait.ts";
 
 const NODES_READY_MS = 90_000;
@@ -28,9 +29,15 @@ export function startControlPlane(lab: string, inside: CommandPrefix, progress: 
   });
 }
 
+/** The addresses of the lab's API servers. */
+export function apiAddresses({ controlPlane, hosts }: LabRecord): string[] {
+  if (controlPlane !== "hosts") return [CONTROL_PLANE_ADDRESS];
+  return Array.from({ length: Math.min(hosts, CONTROL_PLANE_HOSTS) }, (_, index) => hostAddress(index + 1, 0));
+}
+
 /** Writes the administrator's kubeconfig for programs on this machine, which reach the API server over a loopback port. */
-export function writeMachineKubeconfig(controlPlane: LocalControlPlane, files: LabLayout, port: number): void {
-  const kubeconfig = load(readFileSync(controlPlane.kubeconfig, "utf8")) as {
+export function writeMachineKubeconfig(inLab: string, files: LabLayout, port: number): void {
+  const kubeconfig = load(inLab) as {
     clusters: { cluster: { server: string } }[];
   };
   for (const { cluster } of kubeconfig.clusters) cluster.server = `https://127.0.0.1:${port}`;

@@ -6,6 +6,9 @@ import { cacheFolder, type ProcessIdentity } from "../tools/index.ts";
 /** How the agent of Quorate comes to the hosts: as a pod of their kubelets, or as a unit on hosts that have none. */
 export type AgentMode = "DaemonSet" | "SystemdUnit";
 
+/** Where etcd and the API servers run: beside the hosts, where no fault of a host reaches them, or on the hosts. */
+export type ControlPlaneMode = "external" | "hosts";
+
 /** What is known of a lab on disk, so that another process can use it or clean up after it. */
 export interface LabRecord {
   name: string;
@@ -13,6 +16,7 @@ export interface LabRecord {
   agent: AgentMode;
   /** Each host has a kube-proxy, so that addresses of Services work there. */
   services?: boolean;
+  controlPlane?: ControlPlaneMode;
   createdAt: string;
   /** The process that keeps the lab's namespaces. Gone: the lab is dead, whatever else is left. */
   holder?: ProcessIdentity;

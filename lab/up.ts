@@ -1,4 +1,4 @@
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { toolNames } from "../kube/testing/control-plane/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -12,20 +12,30 @@ import {
 } from "../tools/index.ts";
 import { LabCgroups } from "./cgroups.ts";
 import { powerOn, writeContainer } from "./container.ts";
+import { ensurePauseImage } from "./container-images.ts";
 import { ensureDebianRoot } from "./debian-root.ts";
 import { startForwarder } from "./forward.ts";
 import { ensureGoProgram } from "./go-program.ts";
 import { ensureGuestImages, GUEST_IMAGES } from "./guest-images.ts";
 import { type HostParts, hostPrograms, makeHostFiles, makeLayer, mountHost } from "./host-files.ts";
+import { ensureControlPlaneImages, runKubeadm } from "./kubeadm.ts";
 import { findLab, Lab } from "./lab.ts";
 import { insidePrefix, startHolder } from "./namespace.ts";
 import { createNetwork } from "./network.ts";
-import { joinNode, nodesReady, startControlPlane, writeMachineKubeconfig } from "./nodes.ts";
+import { apiAddresses, joinNode, nodesReady, startControlPlane, writeMachineKubeconfig } from "./nodes.ts";
 import { ensureHostPackages } from "./packages.ts";
-import { ensurePauseImage } from "./pause-image.ts";
 import { requireLab } from "./requirements.ts";
 import { startServers } from "./servers.ts";
-import { type AgentMode, claimLab, hostNames, type LabRecord, layout, MAX_HOSTS, writeRecord } from "./state.ts";
+import {
+  type AgentMode,
+  type ControlPlaneMode,
+  claimLab,
+  hostNames,
+  type LabRecord,
+  layout,
+  MAX_HOSTS,
+  writeRecord,
+} from "./state.ts";
 import { tearDown } from "./tear-down.ts";
 import { type OnReset, setOnReset, startWatchdog } from "./watchdog.ts";
 
@@ -38,6 +48,8 @@ export interface LabOptions {
   agent?: AgentMode;
   /** Whether the hosts reach Services by their addresses, by a kube-proxy on each. Without it only the API server's works [no]. */
   services?: boolean;
+  /** With `hosts`, kubeadm sets it up on the first three, which takes minutes [external]. */
+  controlPlane?: ControlPlaneMode;
   /** What follows when a watchdog resets its host [up again after 3 s]. */
   onReset?: OnReset;
   /** Debian packages of the hosts, beside those that all labs have. Nobody starts their services [none]. */
@@ -62,7 +74,9 @@ export async function labUp(options: LabOptions): Promise<Lab> {
   const record = newRecord(options);
   requireLab();
   await ensureHostPackages(progress);
-  if (options.prebuilt === true) await preferCondaForge(programsOf(record), progress);
+  // kubeadm sets up only its own version of Kubernetes, and conda-forge has an older one.
+  if (options.prebuilt === true && record.controlPlane !== "hosts")
+    await preferCondaForge(programsOf(record), progress);
   const parts = await ensureParts(record, options.packages, progress);
   const onWait = (holder: number) => progress(`process ${holder} works on lab "${record.name}"; waiting for it`);
   return withLock(`${cacheFolder("labs")}/${record.name}.lock`, onWait, async () => {
@@ -81,12 +95,18 @@ export async function labUp(options: LabOptions): Promise<Lab> {
 }
 
 function newRecord(options: LabOptions): LabRecord {
-  const { hosts, name = "lab", agent = "DaemonSet", services = false } = options;
+  const { hosts, name = "lab", agent = "DaemonSet", services = false, controlPlane = "external" } = options;
   if (!Number.isInteger(hosts) || hosts < 1 || hosts > MAX_HOSTS) {
     throw new QuorateError("InvalidHosts", `${hosts} hosts: give a number from 1 to ${MAX_HOSTS}`);
   }
+  if (controlPlane === "hosts" && (agent !== "DaemonSet" || services)) {
+    throw new QuorateError(
+      "NotSupported",
+      "--control-plane hosts works neither with --agent SystemdUnit nor with --services",
+    );
+  }
   layout(name); // refuses a bad name before minutes of building
-  return { name, hosts, agent, services, createdAt: new Date().toISOString() };
+  return { name, hosts, agent, services, controlPlane, createdAt: new Date().toISOString() };
 }
 
 function programsOf(record: LabRecord): ToolName[] {
@@ -108,7 +128,10 @@ async function ensureParts(
     watchdog: await ensureGoProgram("watchdog", progress),
     debianRoot,
     guestImages: await ensureGuestImages(progress),
-    pauseImage: await ensurePauseImage(),
+    containerImages: {
+      pause: await ensurePauseImage(),
+      ...(record.controlPlane === "hosts" && (await ensureControlPlaneImages(programs))),
+    },
   };
 }
 
@@ -144,18 +167,19 @@ async function bringUp(
     await powerOn({ lab: record.name, host, files, cgroups, inside });
     tell(`${host} has power`);
   };
-  const starting = startControlPlane(record.name, inside, progress);
-  await all([starting, ...hostNames(record.hosts).map(startHost)]);
-  const controlPlane = await starting;
-  const apiPort = await startForwarder(inside, files.log("forwarder"));
-  writeMachineKubeconfig(controlPlane, files, apiPort);
+  const starting = record.controlPlane === "hosts" ? undefined : startControlPlane(record.name, inside, progress);
+  await all([Promise.resolve(starting), ...hostNames(record.hosts).map(startHost)]);
+  const external = await starting;
+  const apiPort = await startForwarder(inside, apiAddresses(record), files.log("forwarder"));
   const complete: LabRecord = { ...record, holder, kubectl, helm, apiPort };
+  const lab = new Lab(complete, holder, external);
+  const kubeconfig = external ? readFileSync(external.kubeconfig, "utf8") : await runKubeadm(lab.hosts, tell);
+  writeMachineKubeconfig(kubeconfig, files, apiPort);
   writeRecord(complete);
   tell("control plane");
 
-  const lab = new Lab(complete, holder, controlPlane);
   if (record.agent === "DaemonSet") {
-    await all(lab.hosts.map((host) => joinNode(controlPlane, host, record.services === true)));
+    if (external) await all(lab.hosts.map((host) => joinNode(external, host, record.services === true)));
     await nodesReady(lab);
   } else {
     await all(lab.hosts.map((host) => host.waitUntilBooted()));

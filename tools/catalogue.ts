@@ -47,8 +47,9 @@ export const TOOLS = {
   "kube-controller-manager": kubernetes("kube-controller-manager"),
   "kube-scheduler": kubernetes("kube-scheduler"),
   kubelet: kubernetes("kubelet"),
-  // In a module of its own: what it needs more than the others would have them all built again.
+  // Each in a module of its own: their additional dependencies would have the others built again.
   "kube-proxy": { ...kubernetes("kube-proxy"), module: "kube-proxy" },
+  kubeadm: { ...kubernetes("kubeadm"), module: "kubeadm" },
   helm: { module: "helm", package: "helm.sh/helm/v4/cmd/helm" },
   restic: { module: "restic", package: "github.com/restic/restic/cmd/restic" },
   containerd: containerd("containerd"),

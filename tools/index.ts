@@ -9,6 +9,6 @@ export {
   whyNotAvailable,
 } from "./binaries.ts";
 export { cacheFolder } from "./cache.ts";
-export { CNI_PLUGINS, isToolName, RESTIC_VERSION, TOOL_NAMES, type ToolName } from "./catalogue.ts";
+export { CNI_PLUGINS, isToolName, KUBERNETES_VERSION, RESTIC_VERSION, TOOL_NAMES, type ToolName } from "./catalogue.ts";
 export { withLock } from "./lock.ts";
 export { identifyProcess, type ProcessIdentity, processLives } from "./process-identity.ts";

@@ -1,5 +1,5 @@
 import { after, before, beforeEach } from "node:test";
-import { type Lab, labUp } from "../../lab/index.ts";
+import { type Lab, type LabOptions, labUp } from "../../lab/index.ts";
 import type { Installed } from "../../lab/installed/index.ts";
 import { untilOnline } from "./shared-guest.ts";
 import { ProcessWatch } from "./twice.ts";
@@ -18,7 +18,7 @@ export interface Scene {
 export function sceneOf(
   name: string,
   install: (lab: Lab) => Promise<Installed>,
-  options: { hosts: number; services?: boolean } = { hosts: 3 },
+  options: Pick<LabOptions, "hosts" | "services" | "controlPlane"> = { hosts: 3 },
 ): () => Scene {
   let lab: Lab | undefined;
   let scene: Scene | undefined;

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { execa } from "execa";
-import { load, loadAll } from "js-yaml";
+import { loadAll } from "js-yaml";
 import {
   API_VERSION,
   type Cluster,
@@ -18,7 +18,7 @@ import { buildImage } from "../../image/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { ensureBinaries } from "../../tools/index.ts";
-import { type Lab, type LabHost, waitFor } from "../index.ts";
+import { API_PORT, apiAddresses, type Lab, type LabHost, waitFor } from "../index.ts";
 import { applyPlainClusters } from "./plain-clusters.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -56,16 +56,12 @@ export class Installed {
     const repository = image.name.slice(0, image.name.lastIndexOf(":"));
     const tag = image.name.slice(image.name.lastIndexOf(":") + 1);
     // The lab has no kube-proxy: its pods reach the API server by its address in the lab's network.
-    const api = new URL(
-      (load(readFileSync(lab.controlPlane.kubeconfig, "utf8")) as { clusters: { cluster: { server: string } }[] })
-        .clusters[0]?.cluster.server ?? "",
-    );
     const values = [
       `image.repository=${repository}`,
       `image.tag=${tag}`,
       "image.pullPolicy=Never",
-      `apiServer.host=${api.hostname}`,
-      `apiServer.port=${api.port}`,
+      `apiServer.host=${apiAddresses(lab.record)[0]}`,
+      `apiServer.port=${API_PORT}`,
       "controllers.hostNetwork=true",
       ...(options.values ?? []),
     ];
