@@ -12,6 +12,7 @@ test("corosync is started for now and every boot, and comes back after a crash",
   assert.match(dropIn, /^Restart=on-failure$/m);
   // A busy host does not hold up its restart.
   assert.match(dropIn, /^CPUWeight=10000$/m);
+  assert.match(dropIn, /^OOMScoreAdjust=-1000$/m);
   assert.deepEqual(
     host.commands,
     ["daemon-reload", "enable corosync.service", "start corosync.service"].map(

@@ -10,7 +10,7 @@ const STATE_FOLDER = "/var/lib/corosync";
 /**
  * A crash or a restart of corosync must not cost the host: corosync must be back before the others declare the host lost. There is no start
  * limit, because five crashes in ten seconds would otherwise keep corosync down. Until corosync has its own real-time priority, it competes with
- * everything else on a busy host while the watchdog counts. So its unit gets the highest ordinary priority.
+ * everything else on a busy host while the watchdog counts. So its unit gets the highest ordinary priority, and the OOM killer spares it.
  */
 const DROP_IN_TEXT = `[Unit]
 StartLimitIntervalSec=0
@@ -21,6 +21,7 @@ RestartSec=1s
 Nice=-20
 CPUWeight=10000
 IOWeight=10000
+OOMScoreAdjust=-1000
 `;
 
 /** Starts corosync now and at every boot. It must be configured; an active one is left alone. */
