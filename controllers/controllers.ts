@@ -6,6 +6,7 @@ import { backupsController, showBackups } from "./backups/index.ts";
 import { authorityController, certificateController } from "./certificates/index.ts";
 import { cloudInitController } from "./cloud-init/index.ts";
 import { consoleController } from "./console/index.ts";
+import { controlPlaneController } from "./control-plane/index.ts";
 import { runDrain } from "./drain/index.ts";
 import { drillsController, showDrills } from "./drills/index.ts";
 import { guestsController, templatesController } from "./guests/index.ts";
@@ -53,6 +54,7 @@ export type ControllerName =
   | "certificates"
   | "storages"
   | "resilience"
+  | "control-plane"
   | "backups"
   | "mirrors"
   | "console"
@@ -70,6 +72,7 @@ const ALL: readonly ControllerName[] = [
   "certificates",
   "storages",
   "resilience",
+  "control-plane",
   "backups",
   "mirrors",
   "console",
@@ -131,6 +134,7 @@ export class Controllers {
       ...(only.includes("replication") ? [runController(replicationController(client), parts)] : []),
       ...(only.includes("storages") ? [runController(storagesController(), parts)] : []),
       ...(only.includes("resilience") ? [runController(resilienceController(), parts)] : []),
+      ...(only.includes("control-plane") ? [runController(controlPlaneController(client), parts)] : []),
       ...(only.includes("images")
         ? [runController(imagesController(), parts), runController(cloudInitController(parts), parts)]
         : []),

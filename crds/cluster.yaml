@@ -1068,6 +1068,22 @@ spec:
                       type: string
                       maxLength: 1024
                       description: What is wrong with it and what to do.
+                controlPlaneNodes:
+                  type: array
+                  x-kubernetes-list-type: atomic
+                  description: The Nodes that run the control plane of Kubernetes. Absent if none of them is a host or a guest of this cluster.
+                  items:
+                    title: ControlPlaneNodeStatus
+                    type: object
+                    required: [name, ready]
+                    description: One such Node.
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the Node.
+                      ready:
+                        type: boolean
+                        description: Whether its API server is in service, which needs a working etcd member.
                 disarm:
                   title: DisarmStatus
                   type: object
@@ -1379,6 +1395,7 @@ spec:
                     prevents that), StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier
                     state, and nothing is started, moved or recovered until all nodes have reported their guests; reasons Comparing, Settled),
                     ToleratesHostLoss (the guests under HA would all continue after the loss of any one host, with enough memory),
+                    ControlPlaneRedundant (only with controlPlaneNodes: Kubernetes would continue after the loss of any one host),
                     NotificationsDelivered (only with spec.notifications; False while a receiver or the heartbeat fails),
                     StorageInUse (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
                   items:

@@ -160,11 +160,13 @@ export { lackingHardware, whyNotStartable } from "./rules/machine-fit.ts";
 export {
   CORDONED,
   DRAINED,
+  etcdMajority,
   isCordoned,
   REBOOT_ANNOTATION,
   rebootRequestedAt,
   votesOf,
   wantsMaintenance,
+  whyEtcdNeeds,
   whyQuorumNeeds,
 } from "./rules/maintenance.ts";
 export {

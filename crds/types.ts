@@ -590,6 +590,10 @@ export interface ClusterStatus {
    */
   qdevice?: QDeviceStatus;
   /**
+   * The Nodes that run the control plane of Kubernetes. Absent if none of them is a host or a guest of this cluster.
+   */
+  controlPlaneNodes?: ControlPlaneNodeStatus[];
+  /**
    * How far a disarm is. Absent while HA is armed.
    */
   disarm?: DisarmStatus;
@@ -617,6 +621,7 @@ export interface ClusterStatus {
    * StoreWentBack (bad when True; absent while it never was so: the API server's store was put back to an earlier state,
    * and nothing is started, moved or recovered until all nodes have reported their guests; reasons Comparing, Settled),
    * ToleratesHostLoss (the guests under HA would all continue after the loss of any one host, with enough memory),
+   * ControlPlaneRedundant (only with controlPlaneNodes: Kubernetes would continue after the loss of any one host),
    * NotificationsDelivered (only with spec.notifications; False while a receiver or the heartbeat fails), StorageInUse
    * (bad when True, else absent: the spec has a storage no longer, or in another place, and guests have volumes there).
    */
@@ -821,6 +826,20 @@ export interface QDeviceStatus {
    * What is wrong with it and what to do.
    */
   message?: string;
+}
+
+/**
+ * One such Node.
+ */
+export interface ControlPlaneNodeStatus {
+  /**
+   * Name of the Node.
+   */
+  name: string;
+  /**
+   * Whether its API server is in service, which needs a working etcd member.
+   */
+  ready: boolean;
 }
 
 /**

@@ -33,6 +33,7 @@ export const MANAGERS = {
   certificates: "quorate-certificates",
   storages: "quorate-storages",
   resilience: "quorate-resilience",
+  controlPlane: "quorate-control-plane",
   notifications: "quorate-notifications",
   policies: "quorate-policies",
   images: "quorate-images",
@@ -138,6 +139,12 @@ export const WRITERS: readonly Writer[] = [
     manager: MANAGERS.resilience,
     who: "resilience controller",
     owns: conditions("ToleratesHostLoss"),
+  },
+  {
+    kind: "Cluster",
+    manager: MANAGERS.controlPlane,
+    who: "control plane controller",
+    owns: [...status("controlPlaneNodes"), ...conditions("ControlPlaneRedundant")],
   },
   {
     kind: "Cluster",

@@ -18,12 +18,13 @@ interface Options {
   readonly log: Logger;
 }
 
-interface EndpointSlice {
+export interface EndpointSlice {
   readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null;
   readonly ports?: readonly { readonly port?: number }[] | null;
 }
 
-const SLICE = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
+/** The EndpointSlice that lists the API servers. */
+export const API_SERVERS_PATH = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const DISCOVER_EVERY_MS = 60_000;
 const PROBES = { baseMs: 1_000, maxMs: 16_000 };
 /** After this, the other servers are asked too. The present one stays in use if it still answers first. */
@@ -53,7 +54,7 @@ export class ApiServers {
     const { transport, memory, clock, log } = this.#options;
     for (; ; await clock.sleep(DISCOVER_EVERY_MS, signal)) {
       try {
-        const origins = originsOf(JSON.parse(await transport.text({ ...get(SLICE, 10_000), signal })));
+        const origins = originsOf(JSON.parse(await transport.text({ ...get(API_SERVERS_PATH, 10_000), signal })));
         if (origins.length === 0 || origins.join() === this.#origins.join()) continue;
         this.#origins = origins;
         await memory.write(origins);

@@ -91,7 +91,13 @@ export interface Node extends KubeObject {
   status?: {
     conditions?: KubeCondition[];
     addresses?: { type: string; address: string }[];
-    nodeInfo?: { bootID?: string; kernelVersion?: string; osImage?: string; kubeletVersion?: string };
+    nodeInfo?: {
+      bootID?: string;
+      systemUUID?: string;
+      kernelVersion?: string;
+      osImage?: string;
+      kubeletVersion?: string;
+    };
   };
 }
 

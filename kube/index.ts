@@ -12,7 +12,7 @@ export {
   NotFoundError,
   UnreachableError,
 } from "./api-errors.ts";
-export type { ServerMemory } from "./api-servers.ts";
+export { API_SERVERS_PATH, type EndpointSlice, type ServerMemory } from "./api-servers.ts";
 export {
   type KubeApi,
   KubeClient,

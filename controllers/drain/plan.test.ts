@@ -95,3 +95,18 @@ test("an empty host waits for its maintenance, for a last process, and for a hos
   assert.match(empty(votes({ totalVotes: 2 })), /^held, QuorumAtRisk/);
   assert.match(empty(votes({ expectedVotes: 2, totalVotes: 2 })), /^released/, "it would wait for ever");
 });
+
+test("an empty host waits while etcd would have no majority without it", () => {
+  const withEtcd = (ready: Record<string, boolean>, drained: string[] = []) =>
+    drain((view) => {
+      web1Left(view);
+      view.drained = drained;
+      Object.assign(view.cluster.status.quorum, { expectedVotes: 5, totalVotes: 5, neededVotes: 3 });
+      view.cluster.status.controlPlaneNodes = Object.entries(ready).map(([name, ready]) => ({ name, ready }));
+    });
+  assert.match(withEtcd({ n1: true, n2: true, n3: true }), /^released/);
+  assert.match(withEtcd({ n1: true, n2: true, small: false }), /^held, EtcdAtRisk: .* 1 of the 2 .* down on small$/);
+  assert.match(withEtcd({ n1: true, n2: true, n3: true }, ["n2"]), /^held, EtcdAtRisk: .* n2 is drained/);
+  assert.match(withEtcd({ n2: true, n3: true, small: false }), /^released/, "it has no member");
+  assert.match(withEtcd({ n1: true, n2: false }), /^released/, "it would wait for ever");
+});

@@ -8,6 +8,7 @@ import {
   findCondition,
   MANAGERS,
   votesOf,
+  whyEtcdNeeds,
   whyQuorumNeeds,
 } from "../../crds/index.ts";
 import {
@@ -115,6 +116,8 @@ function waitOf(node: ClusterNode, sight: HostSight): Pick<Finding, "reason" | "
     return undefined;
   const risk = quorumRisk(node, objects, sight);
   if (risk !== undefined) return { reason: "QuorumAtRisk", message: `the drain waits: ${risk}` };
+  const etcdRisk = whyEtcdNeeds(name, { ...objects, wallMs: sight.wallMs }, sight.drained);
+  if (etcdRisk !== undefined) return { reason: "EtcdAtRisk", message: `the drain waits: ${etcdRisk}` };
   if (node.status?.state === "Online" && findCondition(node, "AgentReady")?.status === "True")
     return {
       reason: "MaintenancePending",
@@ -148,7 +151,7 @@ function show(node: ClusterNode, findings: readonly Finding[], wallMs: number): 
 function news(node: ClusterNode, pod: Pod | undefined, drained: Finding | undefined): Work[] {
   if (drained === undefined || drained.message === findCondition(node, DRAINED)?.message) return [];
   const { reason, message } = drained;
-  const type = reason === "GuestsCannotLeave" || reason === "QuorumAtRisk" ? "Warning" : "Normal";
+  const type = ["GuestsCannotLeave", "QuorumAtRisk", "EtcdAtRisk"].includes(reason) ? "Warning" : "Normal";
   return [node, ...(pod ? [pod] : [])].map((regarding) =>
     tell(message, { regarding, type, reason, action: "Drain" }, { node: node.metadata.name }),
   );

@@ -1,6 +1,6 @@
 /** What takes a host out of service: one rule for agents, controllers and the plugin. */
 import { findCondition } from "../conditions.ts";
-import type { ClusterNode, QuorumStatus } from "../types.ts";
+import type { Cluster, ClusterNode, QuorumStatus } from "../types.ts";
 
 /** Condition of a ClusterNode, present while its Kubernetes Node is cordoned. */
 export const CORDONED = "Cordoned";
@@ -47,18 +47,53 @@ export function whyQuorumNeeds(
   let left = totalVotes - votesOf(node);
   const causes: string[] = [];
   for (const other of nodes.filter(({ metadata }) => metadata.name !== name)) {
-    const host = other.metadata.name;
-    const isDrained = drained.has(host) || findCondition(other, DRAINED)?.status === "True";
-    if (findCondition(other, "Member")?.status !== "True") causes.push(`${host} is no member`);
-    else if (isDrained || wallMs - (rebootRequestedAt(other) ?? -Infinity) < REBOOT_PENDING_MS) {
+    const leaving = whyLeaving(other, wallMs, drained);
+    if (findCondition(other, "Member")?.status !== "True") causes.push(`${other.metadata.name} is no member`);
+    else if (leaving !== undefined) {
       left -= votesOf(other);
-      causes.push(
-        isDrained ? `${host} is drained, and may go down until it is uncordoned` : `${host} is asked to reboot`,
-      );
+      causes.push(leaving);
     }
   }
   if (left >= neededVotes) return undefined;
   return [`without ${name} the cluster has ${left} of the ${neededVotes} votes that quorum needs`, ...causes].join(
     "; ",
   );
+}
+
+/** Each Node of the control plane is taken to have one etcd member. */
+export function etcdMajority(members: number): number {
+  return Math.floor(members / 2) + 1;
+}
+
+/**
+ * Why etcd would have no majority without this host. Undefined also if it needs the host even when all are up: waiting would not help.
+ * @param drained as for `whyQuorumNeeds`
+ */
+export function whyEtcdNeeds(
+  name: string,
+  { cluster, nodes, wallMs }: { cluster: Cluster | undefined; nodes: readonly ClusterNode[]; wallMs: number },
+  drained: ReadonlySet<string> = new Set(),
+): string | undefined {
+  const members = cluster?.status?.controlPlaneNodes ?? [];
+  const others = members.filter((member) => member.name !== name);
+  const needed = etcdMajority(members.length);
+  if (others.length === members.length || others.length < needed) return undefined;
+  const causes = others.flatMap((other) => {
+    const node = nodes.find(({ metadata }) => metadata.name === other.name);
+    if (!other.ready) return `the API server or etcd is down on ${other.name}`;
+    // corosync notices a lost host sooner than Kubernetes does.
+    if (findCondition(node, "Member")?.status === "False") return `${other.name} is no member`;
+    return (node && whyLeaving(node, wallMs, drained)) ?? [];
+  });
+  const left = others.length - causes.length;
+  if (left >= needed) return undefined;
+  return [`without ${name} etcd has ${left} of the ${needed} members that it needs`, ...causes].join("; ");
+}
+
+/** Why the host may go down at any moment. */
+function whyLeaving(node: ClusterNode, wallMs: number, drained: ReadonlySet<string>): string | undefined {
+  const { name } = node.metadata;
+  if (drained.has(name) || findCondition(node, DRAINED)?.status === "True")
+    return `${name} is drained, and may go down until it is uncordoned`;
+  return wallMs - (rebootRequestedAt(node) ?? -Infinity) < REBOOT_PENDING_MS ? `${name} is asked to reboot` : undefined;
 }

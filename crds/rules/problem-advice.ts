@@ -146,6 +146,12 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "If this lasts, check the host that the rollout waits for.",
     "quorate status",
   ],
+  "Cluster ControlPlaneRedundant": [
+    "Warning",
+    900,
+    "Kubernetes would not survive a host loss",
+    "No guest fails over without the API server. Run the control plane on three machines that are not guests, and keep all three up.",
+  ],
   "Cluster ToleratesHostLoss": [
     "Warning",
     900,

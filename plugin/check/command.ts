@@ -7,6 +7,7 @@ import { EXIT, usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { savedObjects } from "../shared/saved-objects.ts";
 import { objectNames } from "../shared/selection.ts";
+import { checkControlPlane } from "./control-plane.ts";
 import { askHosts } from "./hosts.ts";
 import { checkReport, showCheck } from "./report.ts";
 
@@ -22,7 +23,7 @@ export function addCheck(top: Command): void {
       withConnection(async (connection, hosts: readonly string[], options: Format & { filename?: string }) => {
         const spec = await plannedCluster(connection, options.filename);
         const answers = await askHosts(connection, hosts, spec, top.opts<ConnectionFlags>());
-        const report = checkReport(answers, spec?.links);
+        const report = checkReport(answers, spec?.links, await checkControlPlane(connection, [...answers.keys()]));
         show(options, report, (_, style) => showCheck(report, style));
         if (report.hosts.some(({ ready }) => !ready)) process.exitCode = EXIT.failure;
       }),

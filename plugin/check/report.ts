@@ -8,12 +8,15 @@ import type { Style } from "../shared/palette.ts";
 export interface CheckReport {
   /** `ready`: nothing is missing. */
   readonly hosts: readonly { readonly name: string; readonly ready: boolean; readonly findings: readonly Finding[] }[];
+  /** Present if Kubernetes itself runs on the hosts, or in guests. */
+  readonly controlPlane?: Finding;
 }
 
 /** @param links of the planned Cluster. Without them, the networks that all hosts share are looked for. @throws QuorateError Usage */
 export function checkReport(
   answers: ReadonlyMap<string, HostCheck | string>,
   links?: readonly ClusterLink[],
+  controlPlane?: Finding,
 ): CheckReport {
   const heard = [...answers.values()].filter((answer) => typeof answer !== "string");
   const hosts = [...answers].map(([name, answer]) => {
@@ -23,7 +26,10 @@ export function checkReport(
         : [...answer.findings, ...(links?.flatMap((link, index) => onLink(answer, link, index)) ?? [shared(heard)])];
     return { name, ready: findings.every(({ result }) => result !== "Missing"), findings };
   });
-  return { hosts: hosts.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })) };
+  return {
+    hosts: hosts.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })),
+    ...(controlPlane && { controlPlane }),
+  };
 }
 
 function onLink(host: HostCheck, { number, network, optional }: ClusterLink, index: number): Finding[] {
@@ -77,10 +83,11 @@ function addressesIn({ addresses }: HostCheck, network: string): string[] {
   return own.filter((address) => address.kind() === base.kind() && address.match(base, bits)).map(String);
 }
 
-export function showCheck({ hosts }: CheckReport, { colours }: Style): string {
+export function showCheck({ hosts, controlPlane }: CheckReport, { colours }: Style): string {
   const paints = { OK: colours.good, Warning: colours.warn, Missing: colours.bad };
-  const width = Math.max(...hosts.flatMap(({ findings }) => findings.map(({ check }) => check.length)));
-  const blocks = hosts.map(({ name, findings }) => {
+  const subjects = [...hosts, ...(controlPlane ? [{ name: "Kubernetes", findings: [controlPlane] }] : [])];
+  const width = Math.max(...subjects.flatMap(({ findings }) => findings.map(({ check }) => check.length)));
+  const blocks = subjects.map(({ name, findings }) => {
     const lines = findings.map(
       ({ check, result, message }) => `  ${paints[result](result.padEnd(7))}  ${check.padEnd(width)}  ${message}`,
     );

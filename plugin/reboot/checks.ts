@@ -9,6 +9,7 @@ import {
   type ReplicationJob,
   resourcesOf,
   wantsMaintenance,
+  whyEtcdNeeds,
   whyQuorumNeeds,
 } from "../../crds/index.ts";
 import type { ClusterView } from "../shared/cluster-view.ts";
@@ -37,6 +38,10 @@ export function quorumRisk(view: ClusterView, name: string): string | undefined 
   return whyQuorumNeeds(nodeIn(view, name), { nodes, quorum: cluster.status?.quorum, wallMs });
 }
 
+export function etcdRisk(view: ClusterView, name: string): string | undefined {
+  return whyEtcdNeeds(name, { ...view, wallMs: view.nowMs });
+}
+
 /** What waiting would not change. */
 export function obstacle(view: ClusterView, name: string): string | undefined {
   const stuck = remaining(view, name).filter(({ isStuck }) => isStuck);
@@ -59,7 +64,12 @@ export function untilBack(view: ClusterView, name: string, before: ClusterView):
   // The conditions of the controllers may still be those of the boot before. This is the new agent's own report.
   if (node.status?.corosync?.quorate !== true) return "its corosync has no quorum";
   const lacksVotes = votes < votesBefore ? `the cluster has ${votes} of its ${votesBefore} votes` : undefined;
-  return whyFalse(node, "AgentReady", "Member", ...good) ?? lacksVotes;
+  const lacksEtcd = servesApi(before, name) && !servesApi(view, name) ? "its API server or etcd is down" : undefined;
+  return whyFalse(node, "AgentReady", "Member", ...good) ?? lacksVotes ?? lacksEtcd;
+}
+
+function servesApi({ cluster }: ClusterView, name: string): boolean {
+  return cluster.status?.controlPlaneNodes?.find((node) => node.name === name)?.ready === true;
 }
 
 /** The jobs that keep a copy on the host. A guest that never ran has nothing to copy. */

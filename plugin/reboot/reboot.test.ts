@@ -8,7 +8,9 @@ import { collected } from "../testing/steps.ts";
 import { rebootHosts } from "./reboot.ts";
 
 /** Three hosts that react at once. web1 runs on n1, with a copy on n2. @param faults what goes wrong */
-function played(faults: { staysDown?: string; takesApiDown?: string; mayNotReboot?: boolean } = {}) {
+function played(
+  faults: { staysDown?: string; losesEtcd?: string; takesApiDown?: string; mayNotReboot?: boolean } = {},
+) {
   const view: any = structuredClone(labView(0));
   view.guests = view.guests.filter(({ metadata }: any) => metadata.name === "web1");
   const { lines, waiter } = collected(60_000);
@@ -33,6 +35,7 @@ function played(faults: { staysDown?: string; takesApiDown?: string; mayNotReboo
     if (request?.startsWith(`${node.status.agent.bootId}/`)) {
       done.push(`${name} reboots`);
       if (faults.takesApiDown === name) apiBackAt = clock.elapsedMs() + 30_000;
+      if (faults.losesEtcd === name) view.cluster.status.controlPlaneNodes[0].ready = false;
       if (faults.staysDown === name) (findCondition(node, "AgentReady") as any).status = "False";
       else node.status.agent.bootId += "+";
     }
@@ -89,6 +92,14 @@ test("it stops at the first host that does not come back, and withdraws the requ
     ["n1: stays in maintenance", "not rebooted: n2"],
   );
   assert.deepEqual(view.nodes[0].metadata.annotations, {});
+});
+
+test("no host goes down until etcd is healthy again", async () => {
+  const { view, done, reboot } = played({ losesEtcd: "n1" });
+  view.cluster.status.controlPlaneNodes = ["n1", "n2", "n3"].map((name) => ({ name, ready: true }));
+  await assert.rejects(reboot("n1", "n2"), { message: /n1: timed out .* to come back/ });
+  await assert.rejects(reboot("n2"), { message: /n2: timed out .* the cluster/ });
+  assert.deepEqual(done, ["n1 Maintenance", "n1 reboots"]);
 });
 
 test("nothing is touched if quorum, a guest, a name or the user's role stands in the way", async () => {

@@ -8,7 +8,7 @@ import { runJob } from "../replication/runs.ts";
 import { duration } from "../shared/age.ts";
 import { type ClusterView, leaseOfNode, readCluster } from "../shared/cluster-view.ts";
 import { type Waiter, waitFor } from "../shared/waiting.ts";
-import { jobsTo, nodeIn, obstacle, quorumRisk, untilBack, untilEmpty, untilSettled } from "./checks.ts";
+import { etcdRisk, jobsTo, nodeIn, obstacle, quorumRisk, untilBack, untilEmpty, untilSettled } from "./checks.ts";
 
 /** Its timeout is for each step. */
 export interface Rebooting extends Waiter {
@@ -43,14 +43,14 @@ function refuseFor(name: string, why: string | undefined): void {
 async function rebootHost(name: string, rebooting: Rebooting): Promise<void> {
   const { client, namespace, clock, printer } = rebooting;
   const beganMs = clock.elapsedMs();
-  const first = await step(name, "the cluster", (view) => obstacle(view, name), rebooting);
+  const first = await step(name, "the cluster", (view) => obstacle(view, name) ?? etcdRisk(view, name), rebooting);
   // No agent takes this for a request. It fails for a user who may set maintenance, but may not reboot.
   await annotate(name, "pending", rebooting);
   const wasActive = nodeIn(first, name).spec.availability === "Active";
   try {
     await setMaintenance(client, namespace, name, true);
     printer.line(`${name}: maintenance begins`);
-    const isFree = (view: ClusterView) => untilEmpty(view, name) ?? quorumRisk(view, name);
+    const isFree = (view: ClusterView) => untilEmpty(view, name) ?? quorumRisk(view, name) ?? etcdRisk(view, name);
     await restart(name, await step(name, "its guests to leave", isFree, rebooting), rebooting);
     await refreshCopies(name, rebooting);
   } catch (error) {

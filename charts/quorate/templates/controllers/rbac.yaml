@@ -69,7 +69,7 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [get, list, watch, patch]
-  # Which hosts are cordoned.
+  # Which hosts are cordoned, and which run the control plane.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]

@@ -1,0 +1,53 @@
+import { CLUSTER_UID, CLUSTERS, MANAGERS, theCluster } from "../../crds/index.ts";
+import { applyStatus, identityOf, type KubeApi, rfc3339 } from "../../kube/index.ts";
+import { conditionsOf, ownStatusDiffers } from "../conditions.ts";
+import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
+import { type ControlPlaneNode, readControlPlane } from "./nodes.ts";
+import { REDUNDANT, redundancyOf } from "./redundancy.ts";
+
+interface Facts {
+  readonly controlPlane: readonly ControlPlaneNode[];
+}
+
+/** Drains and reboots wait for the result. */
+const ON_HOSTS_EVERY_MS = 5_000;
+const ELSEWHERE_EVERY_MS = 300_000;
+
+/** Reports in the Cluster how the control plane of Kubernetes depends on its hosts and guests. */
+export function controlPlaneController(client: Pick<KubeApi, "list" | "readText">): Controller<never, Facts> {
+  // One read serves all clusters.
+  let last: { readonly atMs: number; readonly nodes: Promise<ControlPlaneNode[]> } | undefined;
+  return {
+    name: "control-plane",
+    reads: { clusters: (cluster) => cluster?.metadata.uid ?? "", nodes: (node) => node?.metadata.uid ?? "" },
+    gather: {
+      controlPlane: (_, { elapsedMs }) => {
+        if (last === undefined || elapsedMs - last.atMs >= ON_HOSTS_EVERY_MS / 2)
+          last = { atMs: elapsedMs, nodes: readControlPlane(client) };
+        return last.nodes;
+      },
+    },
+    retryWithinMs: ON_HOSTS_EVERY_MS,
+    plan: (snapshot, _, now, facts) => planControlPlane(snapshot, now, facts),
+  };
+}
+
+function planControlPlane(snapshot: Snapshot, now: Moment, { controlPlane }: Partial<Facts>): Plan<never, Facts> {
+  const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
+  if (cluster === undefined) return { work: NOTHING };
+  if (controlPlane === undefined) return { needs: ["controlPlane"] };
+  const hosts = snapshot.nodes.map(({ metadata }) => metadata.name);
+  const finding = redundancyOf(controlPlane, hosts, snapshot.guests);
+  const { conditions: before } = cluster.status ?? {};
+  const status = finding
+    ? {
+        controlPlaneNodes: controlPlane.map(({ name, ready }) => ({ name, ready })),
+        conditions: conditionsOf([finding], before, cluster.metadata.generation, rfc3339(now.wallMs)),
+      }
+    : {};
+  const write = applyStatus(CLUSTERS, { metadata: identityOf(cluster), status }, MANAGERS.controlPlane);
+  return {
+    work: ownStatusDiffers(cluster.status, status, ["controlPlaneNodes"], [REDUNDANT]) ? write : NOTHING,
+    lookAgainMs: finding ? ON_HOSTS_EVERY_MS : ELSEWHERE_EVERY_MS,
+  };
+}

@@ -1,0 +1,38 @@
+/** The Nodes that run the control plane of Kubernetes. A managed or separate control plane has none. */
+import { API_SERVERS_PATH, type EndpointSlice, type KubeApi, NODES, type Node } from "../../kube/index.ts";
+
+export interface ControlPlaneNode {
+  readonly name: string;
+  readonly ready: boolean;
+  readonly addresses: readonly string[];
+  /** Of its firmware, in lower case. */
+  readonly uuid: string | undefined;
+}
+
+/** kubeadm, k3s and RKE2 set it. */
+const LABEL = "node-role.kubernetes.io/control-plane";
+
+export async function readControlPlane(client: Pick<KubeApi, "list" | "readText">): Promise<ControlPlaneNode[]> {
+  const { items } = await client.list(NODES, { labelSelector: LABEL });
+  if (items.length === 0) return [];
+  const { endpoints }: EndpointSlice = JSON.parse(await client.readText(API_SERVERS_PATH));
+  return controlPlaneOf(items, endpoints?.flatMap(({ addresses }) => addresses) ?? []);
+}
+
+/**
+ * An API server stays in the endpoints only while it can write to its etcd member, so that shows the health of both. Where servers advertise
+ * addresses that are not their Nodes', the Node's own condition must do.
+ */
+export function controlPlaneOf(nodes: readonly Node[], endpoints: readonly string[]): ControlPlaneNode[] {
+  const addressesOf = ({ status }: Node) => status?.addresses?.map(({ address }) => address) ?? [];
+  const known = nodes.flatMap(addressesOf);
+  const isMapped = endpoints.length > 0 && endpoints.every((address) => known.includes(address));
+  return nodes.map((node) => ({
+    name: node.metadata.name,
+    ready: isMapped
+      ? addressesOf(node).some((address) => endpoints.includes(address))
+      : node.status?.conditions?.find(({ type }) => type === "Ready")?.status === "True",
+    addresses: addressesOf(node),
+    uuid: node.status?.nodeInfo?.systemUUID?.toLowerCase(),
+  }));
+}
