@@ -249,6 +249,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "hosts that boot, and the creation or import of a cluster",
     only: labs("cold-start", "import", "init"),
   },
+  "own-control-plane": {
+    about: "hosts that run their own Kubernetes lose power, one and then all",
+    only: labs("own-control-plane"),
+  },
   "two-hosts": { about: "two hosts with a QDevice", only: labs("two-hosts") },
   "grow-and-shrink": { about: "from three hosts to nine and back", only: labs("grow-and-shrink") },
   procedures: { about: "changes of members while the controllers are killed", only: labs("procedures") },
