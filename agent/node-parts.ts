@@ -29,7 +29,7 @@ import { CorosyncKey, KeyReport, Membership } from "./membership/index.ts";
 import { clusterRecords, HostMechanics, LiveMoves, Marks, type Mechanics } from "./migration/index.ts";
 import { NodeMirrors, type PeerNetwork } from "./mirrors/index.ts";
 import type { NodeAgentOptions } from "./options.ts";
-import { Departures, GuestMedia, GuestOwner, type StartPermit, stoppedGuests } from "./owner/index.ts";
+import { Departures, GuestMedia, GuestOwner, HotVolumes, type StartPermit, stoppedGuests } from "./owner/index.ts";
 import { Prechecks } from "./prechecks/index.ts";
 import { QDevice } from "./qdevice/index.ts";
 import { RecoveryPoints } from "./recovery-points/index.ts";
@@ -165,7 +165,8 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const load = new NodeLoad({ namespace, host, clock, drivers });
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
-  const health = new GuestHealth({ namespace, clock, log, drivers, memory, isKeptRunning });
+  const volumes = new HotVolumes({ ...options, ...made, caches, memory });
+  const health = new GuestHealth({ namespace, clock, log, drivers, memory, volumes, isKeptRunning });
   const inventory = new Inventory({
     ...options,
     locks,

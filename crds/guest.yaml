@@ -1760,8 +1760,8 @@ spec:
                       type: string
                       enum: [Enabled, Disabled]
                       description: >-
-                        Whether network cards are added and removed while the machine runs. From its next start it has a PCI bridge for them, on which new cards
-                        are placed. Driver QEMU only. Default Disabled.
+                        Whether network cards, and virtio and SCSI volumes, are added and removed while the machine runs. From its next start it has a SCSI
+                        controller and a PCI bridge for them. Driver QEMU only. Default Disabled.
                     freezeTimeoutSeconds:
                       type: integer
                       format: int32
@@ -2382,7 +2382,7 @@ spec:
                   x-kubernetes-list-map-keys: [name]
                   description: >-
                     The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is missing, that is shown, and no empty one is created. Volumes of the spec
-                    that are not here are new: they get their disks at the next start. One that was taken out of the spec stays here, because its disk
+                    that are not here are new: they get their disks at the next start, or by hot-plug. One that was taken out of the spec stays here, because its disk
                     stays: it can be added again only as it was.
                   items:
                     title: GuestVolumeStatus
@@ -2407,6 +2407,9 @@ spec:
                         maxLength: 63
                         description: >-
                           The node where the guest last ran with it, if it has run without it since. The disk there has the newest data of the volume.
+                      unused:
+                        type: boolean
+                        description: True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
                 addresses:
                   type: array
                   maxItems: 32

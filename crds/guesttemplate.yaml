@@ -519,7 +519,7 @@ spec:
                       enum:
                         - Enabled
                         - Disabled
-                      description: Whether network cards are added and removed while the machine runs. From its next start it has a PCI bridge for them, on which new cards are placed. Driver QEMU only. Default Disabled.
+                      description: Whether network cards, and virtio and SCSI volumes, are added and removed while the machine runs. From its next start it has a SCSI controller and a PCI bridge for them. Driver QEMU only. Default Disabled.
                     freezeTimeoutSeconds:
                       type: integer
                       format: int32

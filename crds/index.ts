@@ -126,6 +126,7 @@ export {
   nodeOfDisk,
   stateVolumes,
   uidsOf,
+  unusedVolumes,
   volumesOf,
 } from "./rules/guest-disks.ts";
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";

@@ -3249,8 +3249,8 @@ export interface GuestMachine {
    */
   cloudInit?: GuestCloudInit;
   /**
-   * Whether network cards are added and removed while the machine runs. From its next start it has a PCI bridge for
-   * them, on which new cards are placed. Driver QEMU only. Default Disabled.
+   * Whether network cards, and virtio and SCSI volumes, are added and removed while the machine runs. From its next
+   * start it has a SCSI controller and a PCI bridge for them. Driver QEMU only. Default Disabled.
    */
   hotPlug?: HotPlugSetting;
   /**
@@ -3704,8 +3704,8 @@ export interface GuestStatus {
   /**
    * The volumes that the guest ever ran with, also those for UEFI variables and the TPM's state. If the disk of one is
    * missing, that is shown, and no empty one is created. Volumes of the spec that are not here are new: they get their
-   * disks at the next start. One that was taken out of the spec stays here, because its disk stays: it can be added
-   * again only as it was.
+   * disks at the next start, or by hot-plug. One that was taken out of the spec stays here, because its disk stays: it
+   * can be added again only as it was.
    */
   volumes?: GuestVolumeStatus[];
   /**
@@ -4004,6 +4004,10 @@ export interface GuestVolumeStatus {
    * volume.
    */
   lastNodeName?: string;
+  /**
+   * True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
+   */
+  unused?: boolean;
 }
 
 /**
@@ -4394,8 +4398,8 @@ export interface TemplateMachine {
    */
   cloudInit?: TemplateCloudInit;
   /**
-   * Whether network cards are added and removed while the machine runs. From its next start it has a PCI bridge for
-   * them, on which new cards are placed. Driver QEMU only. Default Disabled.
+   * Whether network cards, and virtio and SCSI volumes, are added and removed while the machine runs. From its next
+   * start it has a SCSI controller and a PCI bridge for them. Driver QEMU only. Default Disabled.
    */
   hotPlug?: HotPlugSetting;
   /**

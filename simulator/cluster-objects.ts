@@ -97,7 +97,9 @@ export function declaredService(scenario: Scenario, id: string, service: Scenari
     startDelaySeconds: 0,
     ...(service.start_order !== undefined && { startOrder: service.start_order }),
     resources: { cpu, memory: `${memory}` },
-    ...(service.machine ? { machine: { driver: "QEMU", agent: "Disabled" } } : { service: { unit: `${id}.service` } }),
+    ...(service.machine
+      ? { machine: { driver: "QEMU", agent: "Disabled", ...(service.hot_plug && { hotPlug: "Enabled" }) } }
+      : { service: { unit: `${id}.service` } }),
     ...(service.volumes > 0 && { volumes: volumeSpecs(service) }),
   };
   const labels = labelsBy(scenario.rules, (rule) => ((rule.guests as string[]).includes(id) ? "yes" : undefined));

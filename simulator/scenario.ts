@@ -46,6 +46,8 @@ export interface ScenarioService {
   readonly failure_model?: FailureModel;
   /** It is a machine, which moves live. Its name must be a DNS label then. Otherwise it is a service. */
   readonly machine?: true;
+  /** The machine gets and loses volumes while it runs. */
+  readonly hot_plug?: true;
   /** How many local disks it has [0]. Its name must end with its vmid then. */
   readonly volumes: number;
   /** Seconds between two records on them [1]. */
@@ -266,6 +268,7 @@ export function parseService(service: Json): ScenarioService {
     failback: service.failback !== false && service.failback !== 0 && service.failback !== "0",
     priority: number(service.priority, 0),
     ...(service.machine === true && { machine: true }),
+    ...(service.hot_plug === true && { hot_plug: true }),
     volumes: number(service.volumes, 0),
     writes_every: number(service.writes_every, 1),
     jobs: mapValues(object(service.jobs), (job) => job),

@@ -80,6 +80,22 @@ export interface GuestDetails {
   readonly obstacle?: GuestFault;
   /** Its hardware, if that has changed while it runs and is not on record yet. */
   readonly hardware?: GuestHardware;
+  /** Absent: its volumes change only at a start. */
+  readonly volumes?: VolumeChanges;
+}
+
+/** The names of the volumes that a running guest has, and of those that it can get and lose without a restart. */
+export interface VolumeChanges {
+  readonly attached: readonly string[];
+  readonly add: readonly string[];
+  readonly remove: readonly string[];
+}
+
+/** Carries out `VolumeChanges`. Call it with the guest's lock held. A call does nothing during a snapshot, so repeat it while the change is listed. */
+export interface HotPlug<Spec = unknown> {
+  attach(guest: GuestDefinition<Spec>, disk: Disk): Promise<void>;
+  /** @returns false while the guest has not released it */
+  detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
 }
 
 export type DeviceNumber = readonly [major: number, minor: number];
@@ -189,6 +205,8 @@ export interface GuestDriver<Spec = unknown> {
   readonly quiesce?: Quiescer<Spec>;
 
   readonly console?: ConsoleAccess;
+
+  readonly hotPlug?: HotPlug<Spec>;
 
   /** The host's own shutdown stops its guests gracefully. */
   readonly stopsWithHost?: true;

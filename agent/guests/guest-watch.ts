@@ -17,7 +17,7 @@ import { isEarlierVersion, type KubeClient, rfc3339 } from "../../kube/index.ts"
 import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
-import { KeyedMutex, sharedCall, writeStatus } from "../runtime/index.ts";
+import { KeyedMutex, patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
 import { beginsHalt, guestFindings, newFault } from "./conditions.ts";
 import { guestProcess } from "./definition.ts";
 import type { GuestStatus as DriverStatus, GuestFault } from "./driver.ts";
@@ -372,7 +372,7 @@ export class GuestWatch {
     // Each node writes as another field manager, so what an earlier one wrote goes only when it is written over.
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
-    // A volume that was added to the spec is not among them before the next start. It has no disk yet.
+    // A volume that was added to the spec is not among them until it has a disk.
     const { volumes = [], hardware } = (await this.#options.memory.complete(guest, running)).status ?? {};
     return {
       observedGeneration: generation,
@@ -396,6 +396,13 @@ export class GuestWatch {
     const { clock } = this.#options;
     const written = await writeStatus(this.#options, GUESTS, guest, status, only);
     this.#own.set(guest.metadata.name, { guest: written, at: clock.elapsedMs() });
+    // Only a patch removes a field that the manager of another node has written too.
+    const isStale = ({ name, lastNodeName }: GuestVolumeStatus) =>
+      lastNodeName === undefined &&
+      volumesOf(written).some((volume) => volume.name === name) &&
+      written.status?.volumes?.some((volume) => volume.name === name && volume.lastNodeName !== undefined);
+    if (status.volumes?.some(isStale))
+      await patchStatus(this.#options, GUESTS, written, { volumes: status.volumes }, written.metadata);
   }
 }
 
@@ -410,12 +417,13 @@ function runOf(number: number, startTime: string | undefined): NonNullable<Guest
 function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const { volumes: known = [], lastNodeName } = guest.status ?? {};
   const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
-    const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? {};
-    return { name, storageName, size, ...before };
+    const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
+    // Left out, the value of another node's field manager would stay.
+    return { storageName, size, ...before, ...(before.unused && { unused: false }) };
   });
   const others = known
     .filter(({ name }) => !given.some((volume) => volume.name === name))
-    .map((volume) => ({ ...(lastNodeName === undefined ? {} : { lastNodeName }), ...volume }));
+    .map((volume) => ({ ...(lastNodeName === undefined || volume.unused ? {} : { lastNodeName }), ...volume }));
   const volumes = [...given, ...others];
   return volumes.length === 0 ? {} : { volumes };
 }

@@ -9,6 +9,7 @@ import type {
   GuestDriver,
   GuestProcess,
   GuestStatus,
+  HotPlug,
   ReleaseHold,
   StartOptions,
   StopOptions,
@@ -139,6 +140,13 @@ export class Guests {
   /** Undefined for a guest that has no console. */
   console(guest: GuestProcess): ConsoleAccess | undefined {
     return this.#driver(guest).console;
+  }
+
+  /** For a guest whose details have `volumes`. */
+  hotPlug(guest: GuestProcess): HotPlug {
+    const { hotPlug } = this.#driver(guest);
+    if (hotPlug === undefined) throw invalid(`the driver ${guest.driver} changes no volumes of a running guest`);
+    return hotPlug;
   }
 
   /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */

@@ -4,7 +4,8 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { guestDefinition } from "./definition.ts";
-import type { GuestDetails, GuestFault } from "./driver.ts";
+import { notChanged } from "./device-faults.ts";
+import type { GuestDetails, GuestFault, VolumeChanges } from "./driver.ts";
 import type { Guests } from "./guests.ts";
 import type { HostMemory } from "./memory.ts";
 import { StartRefused } from "./start-refused.ts";
@@ -22,6 +23,8 @@ export interface GuestHealthOptions {
   readonly log: Logger;
   readonly drivers: Pick<Guests, "reconcile">;
   readonly memory: Pick<HostMemory, "complete" | "hardware">;
+  /** See `HotVolumes.change` [none are changed]. */
+  readonly volumes?: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
   /** Whether HA starts the guest again when it ends [yes]. */
   readonly isKeptRunning?: (guest: string) => boolean;
 }
@@ -39,6 +42,8 @@ interface Run {
   checkedAt: number;
   probedAt: number;
   details?: GuestDetails;
+  isChangingVolumes?: boolean;
+  volumeObstacle?: GuestFault | undefined;
   /** Failed probes in a row. Infinite before the first success. */
   failures: number;
   why: string;
@@ -74,7 +79,8 @@ export class GuestHealth {
 
   /** For a guest that runs. */
   of(guest: Guest): Health {
-    const { details, failures, why } = this.#runOf(guest);
+    const { details: found, volumeObstacle: obstacle, failures, why } = this.#runOf(guest);
+    const details = found && { ...(obstacle && { obstacle }), ...found };
     const probe = guest.spec.readinessProbe;
     const isFailing = probe !== undefined && failures >= (probe.failureThreshold ?? 3);
     return { ...(details && { details }), ...(isFailing && { notServing: why }) };
@@ -121,13 +127,24 @@ export class GuestHealth {
     const definition = guestDefinition(await memory.complete(guest, true), namespace);
     const details = await drivers.reconcile(definition, { resetsFailed });
     run.details = details;
-    const { hardware } = details;
+    const { hardware, volumes } = details;
+    if (volumes !== undefined) void this.#changeVolumes(guest.metadata.name, volumes, run);
     if (hardware !== undefined) await memory.hardware.keep({ ...guest, status: { ...guest.status, hardware } });
     if (probe === undefined || clock.elapsedMs() - run.probedAt < (probe.periodSeconds ?? 5) * 1000) return;
     run.probedAt = clock.elapsedMs();
     const why = await whyNotServing(guest, probe, details);
     run.failures = why === undefined ? 0 : run.failures + 1;
     run.why = why ?? "";
+  }
+
+  /** Filling a disk may take long, and the checks continue meanwhile. Never throws. */
+  async #changeVolumes(guest: string, changes: VolumeChanges, run: Run): Promise<void> {
+    if (run.isChangingVolumes) return;
+    run.isChangingVolumes = true;
+    run.volumeObstacle = await this.#options.volumes
+      ?.change(guest, changes)
+      .catch((error: unknown) => notChanged(`its volumes are not changed: ${classify(error).message}`));
+    run.isChangingVolumes = false;
   }
 }
 

@@ -1,17 +1,21 @@
 /** Guests of this host: what runs them, what is seen of them, how they are held. A driver is a folder here, and one line in registry.ts. */
+
 export type { ConsoleAccess, Execution } from "./console-access.ts";
 export { lxcVersion } from "./container/index.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
+export { notChanged, notReleased } from "./device-faults.ts";
 export type {
   Disk,
   GuestDefinition,
   GuestDriver,
+  GuestFault,
   GuestProcess,
   GuestStatus,
   Media,
   ReleaseHold,
   StartOptions,
   Suspects,
+  VolumeChanges,
 } from "./driver.ts";
 export { GuestWatch } from "./guest-watch.ts";
 export { Guests } from "./guests.ts";
@@ -27,4 +31,4 @@ export { NodeLoad, type Reading } from "./node-load.ts";
 export { StartBar, serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";
-export { activateVolumes, diskAt } from "./volumes.ts";
+export { activateVolumes, diskAt, storageOf } from "./volumes.ts";

@@ -1,6 +1,6 @@
 import { type DiskRemoval, type Guest, type GuestVolumeStatus, templateRecord, volumesOf } from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
-import { count, list, optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
+import { count, KeyedMutex, list, optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import { HardwareRecords } from "./hardware-records.ts";
 
 /**
@@ -12,7 +12,7 @@ export interface GuestMemory {
   readonly vmid: number;
   /** The uids of the Guest objects that it ran for, the latest first. */
   readonly uids: readonly string[];
-  /** As in `Guest.status.volumes` at its last start here, or its last live migration to this host. Absent: not known. */
+  /** As in `Guest.status.volumes` at its last start or hot-plug here, or its last live migration to this host. Absent: not known. */
   readonly volumes?: readonly GuestVolumeStatus[];
   /** See `templateRecord`. */
   readonly template?: string;
@@ -72,6 +72,7 @@ export class HostMemory {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, GuestMemory | undefined>();
+  readonly #turns = new KeyedMutex();
 
   constructor(host: Host, namespace: string) {
     this.#host = host;
@@ -86,6 +87,14 @@ export class HostMemory {
     if (memory === undefined || JSON.stringify(memory) === JSON.stringify(await this.#read(memory.guest))) return;
     await remember(this.#host, this.#namespace, memory);
     this.#known.set(memory.guest, memory);
+  }
+
+  /** The guest runs here, so its status follows this record. Calls take turns, so that none undoes an edit. */
+  keepRunning(guest: Guest, edit = (volumes: readonly GuestVolumeStatus[]) => volumes): Promise<void> {
+    return this.#turns.run(guest.metadata.name, async () => {
+      const known = await this.complete(guest, true);
+      await this.keep({ ...known, status: { ...known.status, volumes: [...edit(known.status?.volumes ?? [])] } });
+    });
   }
 
   /** The guest runs elsewhere, so its status knows best. A host on which it never ran gets no record. */
@@ -111,7 +120,12 @@ export class HostMemory {
     const said = guest.status?.volumes ?? [];
     const here = (await this.#of(guest))?.volumes ?? (runs && said.length === 0 ? presumed(guest) : []);
     const [best, other] = runs ? [here, said] : [said, here];
-    const volumes = [...best, ...other.filter(({ name }) => !best.some((known) => known.name === name))];
+    // A volume never becomes unused again.
+    const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
+    const volumes = [
+      ...best.map((volume) => (isUsed(volume) ? { ...volume, unused: false } : volume)),
+      ...other.filter(({ name }) => !best.some((known) => known.name === name)),
+    ];
     const known = volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
     const hardware = await this.hardware.of(known);
     return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };

@@ -1,5 +1,5 @@
 /** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
-import { type DiskReport, type Guest, nodeOfDisk, volumesOf } from "../../crds/index.ts";
+import { type DiskReport, type Guest, nodeOfDisk, unusedVolumes, volumesOf } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../replication/index.ts";
 import { isOwnerId, latestSet, mirrorEpochOn, type Stamp, type Version, type VolumeState } from "../storage/index.ts";
@@ -15,13 +15,11 @@ export interface HeldVolume {
  * @param isStandby its Guest has the volumes of its last stay at this site, not those that the peer sends
  */
 export function diskReports(held: readonly HeldVolume[], guest: Guest | undefined, isStandby = false): DiskReport[] {
-  const replicated =
-    guest === undefined ? [] : volumesOf(guest).flatMap(({ name, replicate }) => (replicate ? name : []));
   const copies = held.map(({ state }) => state).filter(({ replicaOf }) => replicaOf !== undefined);
   const together =
     isStandby || (guest === undefined && copies.every(({ replicaOf }) => isOwnerId(replicaOf)))
       ? (latestSet(copies)?.volumes ?? [])
-      : copies.filter(({ id }) => replicated.includes(id.volume));
+      : startSet(copies, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = mirrorEpochOn([state]);
@@ -37,6 +35,20 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
     const version = state.versions.find((each) => each.name === name);
     return version === undefined ? { ...place, role: "Incomplete" } : { ...place, role: "Copy", ...ofVersion(version) };
   });
+}
+
+/** The copies from which the guest would start. An unused volume follows the others, and never holds them back. */
+function startSet(copies: readonly VolumeState[], guest: Guest | undefined): VolumeState[] {
+  if (guest === undefined) return [];
+  const replicated = copies.filter(({ id }) =>
+    volumesOf(guest).some(({ name, replicate }) => replicate && name === id.volume),
+  );
+  const unused = unusedVolumes(guest);
+  if (unused.size === 0) return replicated;
+  const set = newestCompleteSet(replicated.filter(({ id }) => !unused.has(id.volume)));
+  return replicated.filter(
+    ({ id, versions }) => !unused.has(id.volume) || versions.some(({ name }) => name === set?.name),
+  );
 }
 
 /**

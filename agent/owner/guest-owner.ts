@@ -4,6 +4,7 @@ import {
   type Guest,
   type GuestHardware,
   isNewestOn,
+  newVolumes,
   type VmidTwins,
   vmidNotUnique,
 } from "../../crds/index.ts";
@@ -16,6 +17,7 @@ import { stampRun, unstamped } from "./lineage.ts";
 import { activateAll, prepareDisks, type StartDisksOptions, takeOver } from "./start-disks.ts";
 import { CHANGING, knownGuest, runsHere, type StoppedGuestsOptions } from "./stopped-guests.ts";
 import { isAfterLastRun, readTakeOver, removeTakeOver, takenOver } from "./take-over.ts";
+import { withoutUnusedGaps } from "./unused-volumes.ts";
 import { dataHere, type Holdings, requireChosen } from "./wrong-data.ts";
 
 export interface GuestOwnerOptions extends StartDisksOptions, StoppedGuestsOptions {
@@ -231,7 +233,10 @@ export class GuestOwner {
       if (behind.length > 0) await inventory.flush();
     } else if ((await dataHere(guest, inventory)).is === "Newest" && currentRun(guest) !== undefined) {
       await this.#options.abortReceives(vmidOf(guest));
-      await takeOver(guest, this.#options, true);
+      const present = await withoutUnusedGaps(guest, this.#options);
+      await takeOver(present, this.#options, true);
+      const gaps = new Set([...newVolumes(present)].filter((volume) => !newVolumes(guest).has(volume)));
+      if (gaps.size > 0) await this.#options.drivers.provision(guestDefinition(guest, namespace), gaps);
       await activateAll(storages.localVolumes(guest), guest, this.#options);
       await holds(guest, false);
       await removeTakeOver(host, namespace, name);
@@ -280,7 +285,7 @@ export class GuestOwner {
           log.info({ guest: name, volumes }, "disks were given to the Guest object that was adopted");
         this.#given.set(name, `${uid} ${from}`);
       }
-      if (guest.status?.nodeName === node && here.includes(name)) await memory.keep(await memory.complete(guest, true));
+      if (guest.status?.nodeName === node && here.includes(name)) await memory.keepRunning(guest);
     }
   }
 

@@ -21,6 +21,7 @@ import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
 import { rollBackCopies } from "./common-snapshot.ts";
 import { turnIntoCopy } from "./lineage.ts";
 import { isTakenOver, markReplaced, readTakeOver, takeOverOf, writeTakeOver } from "./take-over.ts";
+import { withoutUnusedGaps } from "./unused-volumes.ts";
 
 export interface StartDisksOptions {
   readonly clock: Clock;
@@ -44,7 +45,7 @@ export async function prepareDisks(
   options: StartDisksOptions,
   chosen?: { readonly verify: () => Promise<void> },
 ): Promise<boolean> {
-  const guest = await withCopies(told, options);
+  const guest = await withoutUnusedGaps(await withCopies(told, options), options);
   const fresh = new Set(newVolumes(guest));
   let isFromCopies = false;
   // The disks that there must be come first. If one is missing, nothing is made.

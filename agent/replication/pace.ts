@@ -1,5 +1,5 @@
 /** When a job runs apart from its schedule, and how often a job with an interval is heard of. */
-import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS } from "../../crds/index.ts";
+import { type Guest, type ReplicationJob, SHOWN_EVERY_SECONDS, unusedVolumes } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { VolumeRef } from "../storage/index.ts";
 import { Survey } from "./survey.ts";
@@ -16,6 +16,8 @@ interface Last {
   readonly hasFailed: boolean;
   /** The start or stop of the guest that came before it. */
   readonly after: number;
+  /** See `disksOf`. */
+  readonly volumes: readonly string[];
   /** Its last complete run found that nothing was written to these volumes. */
   readonly idle?: { readonly intervalSeconds: number; readonly volumes: readonly VolumeRef[] } | undefined;
 }
@@ -38,10 +40,11 @@ export class Pace {
     this.#clock = clock;
   }
 
-  /** Its interval is over, or its guest has started, stopped or moved since its last run. */
+  /** Its interval is over, or its guest has started, stopped, moved or got a volume since its last run. */
   isDue({ metadata, spec, status }: ReplicationJob, guest: Guest | undefined): boolean {
     if (spec.suspend || status?.lastAttemptTime === undefined) return false;
     const last = this.#last.get(metadata.uid);
+    if (hasNewVolume(guest, last)) return true;
     const changedAt = lastChange(guest);
     if (last === undefined ? changedAt >= Date.parse(status.lastAttemptTime) : changedAt !== last.after) return true;
     if (spec.intervalSeconds === undefined) return false;
@@ -68,11 +71,22 @@ export class Pace {
     const last = this.#last.get(metadata.uid);
     const after = lastChange(guest);
     const isRoutine =
-      spec.intervalSeconds !== undefined && !isAwaited && last?.hasFailed === false && last.after === after;
+      spec.intervalSeconds !== undefined &&
+      !isAwaited &&
+      last?.hasFailed === false &&
+      last.after === after &&
+      !hasNewVolume(guest, last);
     const isQuiet = isRoutine && now - last.shownAt < SHOWN_EVERY_SECONDS * 1000;
     const shownAt = isQuiet ? last.shownAt : now;
     const round = isRoutine && last.idle !== undefined ? this.#round(spec.intervalSeconds ?? 0) : undefined;
-    this.#last.set(metadata.uid, { beganAt: now, shownAt, hasFailed: false, after, idle: last?.idle });
+    this.#last.set(metadata.uid, {
+      beganAt: now,
+      shownAt,
+      hasFailed: false,
+      after,
+      idle: last?.idle,
+      volumes: disksOf(guest),
+    });
     return { isQuiet, survey: round?.survey };
   }
 
@@ -118,6 +132,18 @@ export class Pace {
     const uids = new Set(jobs.map(({ metadata }) => metadata.uid));
     for (const uid of this.#last.keys()) if (!uids.has(uid)) this.#last.delete(uid);
   }
+}
+
+function hasNewVolume(guest: Guest | undefined, last: Last | undefined): boolean {
+  if (guest === undefined) return false;
+  if (last === undefined) return unusedVolumes(guest).size > 0;
+  return disksOf(guest).some((volume) => !last.volumes.includes(volume));
+}
+
+/** The volumes of the spec that have a disk where the guest runs. */
+function disksOf({ spec, status }: Guest): string[] {
+  const isHere = (name: string) => status?.volumes?.some((it) => it.name === name && it.lastNodeName === undefined);
+  return (spec.volumes ?? []).flatMap(({ name, replicate }) => (replicate && isHere(name) ? name : []));
 }
 
 /** When the guest last started or stopped, in milliseconds since the epoch. A start that is under way does not count yet. */

@@ -1,4 +1,12 @@
-import { awaitsImport, type Cluster, type Guest, hadDisks, newVolumes, volumesOf } from "../../crds/index.ts";
+import {
+  awaitsImport,
+  type Cluster,
+  type Guest,
+  hadDisks,
+  newVolumes,
+  unusedVolumes,
+  volumesOf,
+} from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
 import type { Host } from "../host/index.ts";
 import { type StorageChange, withChanges } from "./changes.ts";
@@ -44,14 +52,16 @@ export class Storages {
 
   /**
    * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. And without those
-   * that begin empty on each node.
+   * that begin empty on each node. Unused ones are sent first, so a copy that has a snapshot of the others has it of them too.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
     const vmid = status?.vmid;
     if (vmid === undefined || awaitsImport(guest)) return [];
     const fresh = hadDisks(guest) ? newVolumes(guest) : new Set();
+    const unused = unusedVolumes(guest);
     return volumesOf(guest)
+      .toSorted((a, b) => Number(unused.has(b.name)) - Number(unused.has(a.name)))
       .filter(
         ({ name, storageName, ifMissing }) =>
           !fresh.has(name) && ifMissing !== "CreateEmpty" && this.of(storageName)?.shared !== true,

@@ -55,6 +55,11 @@ export function newVolumes(guest: Guest): ReadonlySet<string> {
   return new Set(had === undefined ? [] : names.filter((name) => !had.includes(name)));
 }
 
+/** The names of the volumes that have a disk, but were not given to the guest yet. No start depends on them. */
+export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
+  return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
+}
+
 /** Without the name of any volume, the annotation says only that the guest had disks. */
 function namedByPerson({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];

@@ -71,6 +71,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "simulator/fast-failover.test.ts",
       "simulator/search.test.ts",
       "simulator/disks/disks.test.ts",
+      "simulator/protection/hot-volumes.test.ts",
       "simulator/protection/protection.test.ts",
       "simulator/sites/site-world.test.ts",
     ],

@@ -10,6 +10,7 @@
  * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
  * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
  * - data.last-holder-removed: an agent removed records that no other disk has.
+ * - data.plugged-early: a running guest got a volume that a job has not copied, or that a failover would create empty.
  * - data.not-sent: after an orderly end, a healthy target lacks the last records.
  */
 import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
@@ -117,6 +118,22 @@ export class DataRules implements DiskObserver {
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.resume", { subject: name, ...shown });
     if (content !== newest) this.#violated("data.resumed-without", name, shown);
+  }
+
+  plugged(guest: Writer, node: string, id: VolumeId): void {
+    const { api, disks } = this.#world;
+    this.#world.env("data.plug", { subject: guest.name, node, volume: id.volume });
+    const earlier = guest.volumes.filter(({ volume }) => volume !== id.volume);
+    const lacking = api
+      .all(REPLICATION_JOBS)
+      .filter(({ metadata, spec }) => spec.guestName === guest.name && metadata.deletionTimestamp === undefined)
+      .map(({ status }) => status?.targetNodeName ?? node)
+      .filter((target) => disks.pool(target).startable(earlier) && !disks.pool(target).startable(guest.volumes));
+    const entry = this.#guestStatus(guest)?.volumes?.find(({ name }) => name === id.volume);
+    // One that was added again has its old copies.
+    const isNew = disks.pool(node).find(id)?.content === undefined;
+    if ((isNew && lacking.length > 0) || entry === undefined || entry.unused === true)
+      this.#violated("data.plugged-early", guest.name, { node, volume: id.volume, lacking, entry });
   }
 
   stopped(guest: Writer, node: string): void {

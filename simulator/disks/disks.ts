@@ -16,6 +16,8 @@ export interface Writer {
   volumes: readonly VolumeId[];
   /** The names of those that were removed from its spec. */
   readonly removed: Set<string>;
+  /** Those of them that its process still has open. */
+  readonly idle: Set<string>;
   /** Of a clone: the hosts of its site. The other site may give its vmid to another guest. */
   readonly hosts?: readonly string[];
   readonly everyMs: number;
@@ -39,6 +41,8 @@ export interface DiskObserver {
   starts(guest: Writer, node: string): void;
   /** A live migration lets it go on there. It has not written yet. */
   resumes(guest: Writer, node: string): void;
+  /** It has got a volume while it runs, and has not written to it yet. */
+  plugged(guest: Writer, node: string, id: VolumeId): void;
   /** Its agent has stopped it. */
   stopped(guest: Writer, node: string): void;
   /** It runs there, but not with disks of its own that show one moment. */
@@ -89,7 +93,15 @@ export class Disks {
       const volumes = volumeIds(name, service);
       const everyMs = service.writes_every * 1000;
       if (volumes.length > 0)
-        this.writers.set(name, { name, volumes, removed: new Set(), restores: [], everyMs, newest: undefined });
+        this.writers.set(name, {
+          name,
+          volumes,
+          removed: new Set(),
+          idle: new Set(),
+          restores: [],
+          everyMs,
+          newest: undefined,
+        });
     }
   }
 
@@ -120,7 +132,16 @@ export class Disks {
   /** A clone has got its disks. From here on it is a guest like any other. */
   addWriter(name: string, volumes: readonly Volume[], hosts: readonly string[]): void {
     const [ids, newest] = [volumes.map(({ id }) => id), volumes[0]?.content];
-    this.writers.set(name, { name, hosts, volumes: ids, removed: new Set(), restores: [], everyMs: 1000, newest });
+    this.writers.set(name, {
+      name,
+      hosts,
+      volumes: ids,
+      removed: new Set(),
+      idle: new Set(),
+      restores: [],
+      everyMs: 1000,
+      newest,
+    });
   }
 
   /** The guest's spec has changed from these volumes to those. It stops using a removed one at once. */
@@ -130,13 +151,27 @@ export class Disks {
     // A Guest that is applied again may lack a volume that was added to the earlier object.
     for (const volume of [...before, ...guest.volumes.map((id) => id.volume)]) guest.removed.add(volume);
     for (const volume of after) guest.removed.delete(volume);
+    const idle = [...guest.idle, ...guest.volumes.map(({ volume }) => volume)];
     this.attach(name, guest.volumes);
+    for (const volume of idle) if (guest.removed.has(volume)) guest.idle.add(volume);
+  }
+
+  /** The running guest gets a further volume, and writes to it at once. */
+  plug(name: string, node: string, volume: string): void {
+    const guest = this.writers.get(name);
+    const vmid = guest?.volumes[0]?.vmid;
+    if (guest === undefined || vmid === undefined || guest.volumes.some((id) => id.volume === volume)) return;
+    if (guest.removed.has(volume)) return void guest.idle.add(volume);
+    guest.volumes = [...guest.volumes, { vmid, volume }];
+    this.observer?.plugged(guest, node, { vmid, volume });
+    this.#write(guest, node);
   }
 
   /** The guest is about to run with these volumes. */
   attach(name: string, volumes: readonly VolumeId[]): void {
     const guest = this.writers.get(name);
     if (guest === undefined) return;
+    guest.idle.clear();
     guest.volumes = volumes.flatMap(({ vmid, volume }) => (guest.removed.has(volume) ? [] : { vmid, volume }));
   }
 

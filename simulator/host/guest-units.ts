@@ -8,7 +8,7 @@ import {
   type Suspects,
   serviceProcess,
 } from "../../agent/guests/index.ts";
-import type { Guest } from "../../crds/index.ts";
+import type { Guest, GuestMachine } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
@@ -81,10 +81,29 @@ export class GuestUnits implements GuestDriver {
     return this.#told(this.#stop(name, timeoutSeconds));
   }
 
-  readonly reconcile: NonNullable<GuestDriver["reconcile"]> = async ({ name, volumes }, { grow }) => {
-    const attached = this.#parts.disks.writers.get(name)?.volumes ?? [];
-    for (const ref of volumes) if (attached.some(({ volume }) => volume === ref.volume)) await grow(ref);
-    return { pendingChanges: [], addresses: [] };
+  readonly reconcile: NonNullable<GuestDriver["reconcile"]> = async ({ name, volumes, spec }, { grow }) => {
+    const writer = this.#parts.disks.writers.get(name);
+    const used = writer?.volumes.map(({ volume }) => volume) ?? [];
+    for (const ref of volumes) if (used.includes(ref.volume)) await grow(ref);
+    const details = { pendingChanges: [], addresses: [] };
+    if (writer === undefined || (spec as GuestMachine).hotPlug !== "Enabled") return details;
+    const wanted = volumes.map(({ volume }) => volume);
+    const attached = [...used, ...writer.idle];
+    const add = wanted.filter((volume) => !attached.includes(volume));
+    return { ...details, volumes: { attached, add, remove: attached.filter((volume) => !wanted.includes(volume)) } };
+  };
+
+  readonly hotPlug: NonNullable<GuestDriver["hotPlug"]> = {
+    attach: async ({ name }, { volume }) => {
+      const { guests, disks, node } = this.#parts;
+      if (guests.runsOn(name, node)) disks.plug(name, node, volume);
+    },
+    detach: async ({ name }, volume) => {
+      const { guests, disks, node } = this.#parts;
+      if (!guests.runsOn(name, node) || guests.hangs(name, node)) return false;
+      disks.writers.get(name)?.idle.delete(volume);
+      return true;
+    },
   };
 
   async #start(name: string): Promise<void> {

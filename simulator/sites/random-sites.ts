@@ -56,7 +56,7 @@ function randomServices(random: Random, sites: readonly string[][]): World["serv
       node,
       want: "started",
       volumes: random.pick([1, 1, 2]),
-      ...(isMachine && { machine: true }),
+      ...(isMachine && { machine: true, hot_plug: i !== 1 }),
       ...(random.chance(0.15) && { run_strategy: "Always" }),
       ...(random.chance(0.6) && { start_order: random.int(1, 3) }),
       ...(isMirrored && { mirror: schedule() }),

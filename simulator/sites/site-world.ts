@@ -73,6 +73,7 @@ export class SiteWorld implements Sites {
         else rules(node).starts(guest, node);
       },
       resumes: (guest, node) => rules(node).resumes(guest, node),
+      plugged: (guest, node, id) => rules(node).plugged(guest, node, id),
       stopped: (guest, node) => rules(node).stopped(guest, node),
       lacksDisks: (guest, node) => rules(node).lacksDisks(guest, node),
       removed: (node, ...removal) => rules(node).removed(node, ...removal),

@@ -70,6 +70,7 @@ export class TwoSites {
     const nothing = () => undefined;
     this.disks.observer = {
       resumes: nothing,
+      plugged: nothing,
       stopped: nothing,
       removed: nothing,
       loses: nothing,

@@ -40,7 +40,7 @@ export interface MachineOptions extends SupportOptions {
 }
 
 /** What has become of the changes that need no restart. */
-export type Changes = Pick<GuestDetails, "obstacle" | "hardware">;
+export type Changes = Pick<GuestDetails, "obstacle" | "hardware" | "volumes">;
 
 const QUIT_WITHIN_MS = 5_000;
 const KILL_WITHIN_MS = 10_000;

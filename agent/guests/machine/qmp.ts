@@ -1,6 +1,7 @@
 import { connect, type Socket } from "node:net";
 import { QuorateError } from "../../../lib/errors.ts";
-import { withShortPath } from "../../host/index.ts";
+import { type Host, sendDisk, withShortPath } from "../../host/index.ts";
+import type { Disk } from "../driver.ts";
 
 const TIMEOUT_MS = 5_000;
 const LONGEST_LINE = 16 * 1024 * 1024;
@@ -75,6 +76,17 @@ export class QmpClient implements Disposable {
         `${JSON.stringify({ execute: name, id, ...(args === undefined ? {} : { arguments: args }) })}\n`,
       );
     });
+  }
+
+  /** Gives QEMU an open disk, which its confinement would not let it open. @param use gets a path by which QEMU can open it meanwhile */
+  async withDisk(host: Host, disk: Disk, use: (path: string) => Promise<unknown>): Promise<void> {
+    await sendDisk(host, this.#socket, disk);
+    const { "fdset-id": id } = (await this.command("add-fd")) as { "fdset-id": number };
+    try {
+      await use(`/dev/fdset/${id}`);
+    } finally {
+      await this.command("remove-fd", { "fdset-id": id });
+    }
   }
 
   get isClosed(): boolean {

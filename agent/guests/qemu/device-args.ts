@@ -98,6 +98,21 @@ export function cardOf(
   return { settings: { ...model, netdev, mac }, vhost: isVirtio && vhostNet };
 }
 
+type DiskBackends = Pick<Backends, "accelerator" | "hardware" | "ioUring">;
+
+/** The block node of a volume, and its device. */
+export function diskOf(
+  device: GuestDevice,
+  disk: Disk,
+  backends: DiskBackends,
+): { node: Record<string, unknown>; settings: object } {
+  const [drive, file] = [nodeName(device), fileNode(disk, backends.ioUring)];
+  const node = { driver: "raw", "node-name": drive, discard: "unmap", "detect-zeroes": "unmap", file };
+  // A failed write pauses the machine and is repeated, so a full pool damages no file system.
+  const common = { drive, serial: disk.volume.slice(0, 20), "write-cache": "on", werror: "stop" };
+  return { node, settings: { ...diskModel(device, backends), ...common } };
+}
+
 function describe(guest: Machine, device: GuestDevice, backends: Backends): { before?: string[]; settings: object } {
   const [kind = "", name = ""] = device.name.split("/");
   const drive = nodeName(device);
@@ -106,11 +121,8 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
     return value;
   };
   if (kind === "volume") {
-    const file = fileNode(required(backends.disks.find(({ volume }) => volume === name)), backends.ioUring);
-    const node = { driver: "raw", "node-name": drive, discard: "unmap", "detect-zeroes": "unmap", file };
-    // A failed write pauses the machine and is repeated, so a full pool damages no file system.
-    const common = { drive, serial: name.slice(0, 20), "write-cache": "on", werror: "stop" };
-    return { before: json("-blockdev", node), settings: { ...diskModel(device, backends), ...common } };
+    const { node, settings } = diskOf(device, required(backends.disks.find(({ volume }) => volume === name)), backends);
+    return { before: json("-blockdev", node), settings };
   }
   if (kind === "cd") {
     const image = backends.media.cds?.[name];
@@ -130,7 +142,7 @@ function describe(guest: Machine, device: GuestDevice, backends: Backends): { be
   return { before: ["-netdev", netdev], settings };
 }
 
-function diskModel({ bus }: GuestDevice, backends: Backends): object {
+function diskModel({ bus }: GuestDevice, backends: DiskBackends): object {
   if (bus === "SCSI") return { driver: "scsi-hd" };
   return bus === "SATA" ? { driver: "ide-hd" } : { driver: "virtio-blk-pci", ...ioThread(backends) };
 }
@@ -139,7 +151,7 @@ function diskModel({ bus }: GuestDevice, backends: Backends): object {
  * Under emulation, QEMU 7.2 can deadlock at boot with five or more virtio disks on an I/O thread, so these are served by
  * the main loop. The guest does not see the difference, and the migration stream does not have it.
  */
-function ioThread({ accelerator, hardware }: Backends): object {
+function ioThread({ accelerator, hardware }: DiskBackends): object {
   const disks = hardware.devices.filter(({ name, bus }) => name.startsWith("volume/") && bus.startsWith("PCI"));
   return accelerator === "TCG" && disks.length >= 5 ? {} : { iothread: "io" };
 }

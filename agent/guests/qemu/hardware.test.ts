@@ -9,6 +9,7 @@ import { pendingChanges } from "../machine/definition.ts";
 import { machineTypesOf } from "../machine/support.ts";
 import { testMachine } from "../testing/machines.ts";
 import { planHardware, releasedHardware } from "./hardware.ts";
+import { planVolumes } from "./hot-disks.ts";
 
 const node = (machineTypes, cpuModels) => ({ architecture: "x86_64", machineTypes, cpuModels });
 const old = node(["pc-q35-7.2", "pc-q35-7.1"], ["Haswell", "Haswell-v2", "Haswell-v4", "Nehalem-v1", "qemu64-v1"]);
@@ -153,4 +154,16 @@ test("a node that emulates does not limit the CPU model of a node with KVM", () 
   ];
   assert.equal(plan(testMachine({}), undefined, kvm, [emulating]).cpuModel, "Icelake-Server-v6");
   assert.equal(plan(testMachine({}), undefined, kvm, [{ ...old, accelerator: "KVM" }]).cpuModel, "Haswell-v4");
+});
+
+test("a volume is not hot-plugged when the bridge has no free slot", () => {
+  const volumes = ["root", "a", "b"].map((volume) => ({ storage: "pool", vmid: 100, volume, sizeBytes: 512 }));
+  const networks = Array.from({ length: 30 }, (_, i) => ({ name: `n${i}`, bridge: "br0" }));
+  const guest = testMachine({ volumes, spec: { hotPlug: "Enabled", networks } });
+  const started = { ...guest, volumes: volumes.slice(0, 1) };
+  const record = { ...started, spec: { ...guest.spec, hardware: plan(started) } };
+  assert.deepEqual(planVolumes(record, guest, ["root"]), {
+    changes: { attached: ["root"], add: ["a"], remove: [] },
+    refusals: [`volume "b" is not added: the machine's PCI bridge has no free slot`],
+  });
 });

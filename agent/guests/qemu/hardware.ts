@@ -87,9 +87,22 @@ export function releasedHardware(guest: Guest): GuestHardware | undefined {
   return { revision: 0, machineType: ANY_Q35, cpuModel: "host", devices };
 }
 
+/** The record of a running machine whose cards or volumes have changed, with their addresses. No other device moves. @throws QuorateError InvalidDefinition */
+export function withHotDevices(record: Machine): Machine {
+  const { hardware } = record.spec;
+  if (hardware === undefined) throw invalid("its hardware is not on record");
+  const placeOf = ({ name }: GuestDevice) => hardware.devices.find((old) => old.name === name);
+  const devices = placeDevices(record, hardware.devices).filter(
+    (device) => placeOf(device) !== undefined || /^(network|volume)\//.test(device.name),
+  );
+  const moved = devices.find((device) => !isAt(device, placeOf(device) ?? device));
+  if (moved !== undefined) throw invalid(`${moved.name} is in its slot`);
+  return { ...record, spec: { ...record.spec, hardware: { ...hardware, devices, revision: hardware.revision + 1 } } };
+}
+
 /** The devices of its definition. Each keeps its address where it can. */
-export function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
-  const { networks = [], cdDrives = [], agent, cloudInit, operatingSystem } = guest.spec;
+function placeDevices(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+  const { networks = [], cdDrives = [], agent, cloudInit, operatingSystem, hotPlug } = guest.spec;
   const disks = diskVolumes(guest).map(
     ({ volume, bus = "VirtIO" }): Wanted => ({ name: `volume/${volume}`, kind: bus === "VirtIO" ? "PCI" : bus }),
   );
@@ -108,29 +121,40 @@ export function placeDevices(guest: Machine, before: readonly GuestDevice[]): Gu
     ...(agent === "Enabled" ? ["agent"] : []),
     ...(operatingSystem === "Windows" ? ["usb"] : []),
     ...networks.map(({ name }) => `network/${name}`),
-    ...new Set(controllers),
+    ...new Set([...controllers, ...(hotPlug === "Enabled" ? ["scsi"] : [])]),
     ...disks.filter(({ kind }) => kind === "PCI").map(({ name }) => name),
     ...(cloudInit === undefined ? [] : ["seed"]),
   ];
   const wanted = cards.map((name): Wanted => ({ name, kind: "PCI" }));
-  const fixed = cardsOnBridge(guest, before);
+  const fixed = onBridge(guest, before);
   const others = before.filter((device) => !fixed.some((address) => isAt(device, address)));
   return [...place(wanted, [...fixed, ...others], fixed), ...onControllers];
 }
 
 /**
- * Only the bridge has slots with numbers, and takes cards while the machine runs. A device that is in the way of a card with a `slot` gets another
- * address.
+ * Only the bridge has slots with numbers, and takes devices while the machine runs. A device that is in the way of a card with a `slot` gets another
+ * address. Boot disks stay off the bridge, so that Linux finds them first.
  */
-function cardsOnBridge({ spec: { networks = [], hotPlug } }: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+function onBridge(guest: Machine, before: readonly GuestDevice[]): GuestDevice[] {
+  const { networks = [], hotPlug } = guest.spec;
   const cards = networks.flatMap(({ name, slot }): GuestDevice[] =>
     slot === undefined ? [] : [{ name: `network/${name}`, bus: "PCIBridge", slot }],
   );
   const isFree = (address: Address, of: readonly GuestDevice[]) => !of.some((device) => isAt(device, address));
-  for (const network of hotPlug === "Enabled" ? networks.filter(({ slot }) => slot === undefined) : []) {
-    const name = `network/${network.name}`;
-    const known = before.find((device) => device.name === name && isFree(device, cards));
-    const address = known ?? slots("PCIBridge", 1, 31).find((each) => isFree(each, [...before, ...cards]));
+  const disks = diskVolumes(guest).filter(
+    (disk) => (disk.bus ?? "VirtIO") === "VirtIO" && !bootVolumes(guest).includes(disk),
+  );
+  const names = [
+    ...networks.flatMap(({ name, slot }) => (slot === undefined ? `network/${name}` : [])),
+    ...disks.map(({ volume }) => `volume/${volume}`),
+  ];
+  for (const name of hotPlug === "Enabled" ? names : []) {
+    const known = before.find((old) => old.name === name && old.bus.startsWith("PCI") && isFree(old, cards));
+    const taken = [...before, ...cards];
+    const free = slots("PCIBridge", 1, 31).filter((each) => isFree(each, taken));
+    // Linux numbers disks in the order of their addresses.
+    const others = taken.filter((each) => each.bus === "PCIBridge" && isVolume(each.name) && isVolume(name));
+    const address = known ?? free.find(({ slot }) => others.every((other) => other.slot < slot)) ?? free[0];
     if (address?.bus === "PCIBridge") cards.push({ name, bus: address.bus, slot: address.slot });
   }
   return cards;
@@ -154,6 +178,10 @@ function place(
     placed[i] = { name, ...address };
   }
   return placed.filter((device) => device !== undefined);
+}
+
+function isVolume(device: string): boolean {
+  return device.startsWith("volume/");
 }
 
 function isAt(device: Address, { bus, slot }: Address): boolean {

@@ -1,8 +1,8 @@
 /** Changes the network cards of a running machine. Its record names a card before QEMU has it, and until QEMU has lost it, so each step can be repeated. */
-import { isDeepStrictEqual } from "node:util";
 import type { GuestNetwork } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
+import type { Disk } from "../driver.ts";
 import {
   checkDefinition,
   type Machine,
@@ -16,8 +16,8 @@ import {
   unplug,
 } from "../machine/index.ts";
 import { invalid } from "../names.ts";
-import { addressOf, cardOf, idOf } from "./device-args.ts";
-import { placeDevices } from "./hardware.ts";
+import { addressOf, type Backends, cardOf, idOf } from "./device-args.ts";
+import { withHotDevices } from "./hardware.ts";
 
 /** A running machine that nothing else changes meanwhile. */
 export interface Running {
@@ -26,14 +26,16 @@ export interface Running {
   /** What it has now. */
   readonly record: Machine;
   save(record: Machine): Promise<void>;
-  /** The user of its process, and whether that can use vhost-net. */
-  process(): Promise<{ user: number; vhostNet: boolean }>;
+  /** The user of its process, and what that can use of the host. */
+  process(): Promise<{ user: number } & Pick<Backends, "accelerator" | "ioUring" | "vhostNet">>;
+  /** @param describe the block node, given the path by which QEMU can open the disk */
+  addNode(disk: Disk, describe: (path: string) => Record<string, unknown>): Promise<void>;
 }
 
-/** The names of the cards that QEMU has. */
-export async function presentCards(qmp: Qmp): Promise<string[]> {
+/** The names of the cards or volumes that QEMU has. */
+export async function presentDevices(qmp: Qmp, kind: "network" | "volume"): Promise<string[]> {
   const devices = (await qmp("qom-list", { path: "/machine/peripheral" })) as { name: string }[];
-  return devices.flatMap(({ name }) => /^network-(.+)$/.exec(name)?.[1] ?? []);
+  return devices.flatMap(({ name }) => (name.startsWith(`${kind}-`) ? name.slice(kind.length + 1) : []));
 }
 
 /** Plugs a card into the bridge and the VLAN of this network. */
@@ -118,21 +120,12 @@ export async function unlessRefused(command: Promise<unknown>): Promise<void> {
 
 /** The other devices keep their addresses, and the other cards their taps. @throws QuorateError InvalidDefinition */
 function withCards(record: Machine, networks: GuestNetwork[]): Machine {
-  const { hardware, networks: before = [] } = record.spec;
-  if (hardware === undefined) throw invalid("its hardware is not on record");
-  const devices = placeDevices({ ...record, spec: { ...record.spec, networks } }, hardware.devices);
-  const moved = hardware.devices.find((old) =>
-    devices.some((now) => now.name === old.name && !isDeepStrictEqual(now, old)),
-  );
-  if (moved !== undefined) throw invalid(`${moved.name} is in its slot`);
+  const { networks: before = [] } = record.spec;
   const numbers = new Map(before.map(({ name }, i) => [name, record.tapNumbers?.[i] ?? i]));
   let free = 0;
   while ([...numbers.values()].includes(free)) free++;
-  return {
-    ...record,
-    tapNumbers: networks.map(({ name }) => numbers.get(name) ?? free),
-    spec: { ...record.spec, networks, hardware: { ...hardware, devices, revision: hardware.revision + 1 } },
-  };
+  const tapNumbers = networks.map(({ name }) => numbers.get(name) ?? free);
+  return withHotDevices({ ...record, tapNumbers, spec: { ...record.spec, networks } });
 }
 
 function tapOf(record: Machine, name: string): Tap {

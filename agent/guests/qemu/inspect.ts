@@ -1,4 +1,5 @@
 /** What a running machine was started with, and what it has now. */
+import type { GuestDevice } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import {
@@ -15,7 +16,7 @@ import {
   sizesOf,
   tapsOf,
 } from "../machine/index.ts";
-import { presentCards } from "./hot-cards.ts";
+import { presentDevices } from "./hot-cards.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
 
@@ -52,20 +53,25 @@ export async function describeRunning(qmp: MigrationMonitor, started: Machine | 
   const hardware = started?.spec.hardware;
   const older = "an older release of Quorate started the machine";
   if (started === undefined || hardware === undefined) throw restart(older);
+  if (started.followsSpec && started.spec.hotPlug === "Enabled") await requireSettled(qmp, hardware.devices);
   const sizes = sizesOf(await presentNodes(qmp.run, { definition: started }));
   if (diskVolumes(started).some(({ volume }) => sizes[`volume/${volume}`] === undefined)) throw restart(older);
   const { losesPages, machineType, ...facts } = await processFacts(qmp);
   if (losesPages) throw restart("this QEMU would lose pages of an emulated machine with this size of memory");
-  if (started.spec.hotPlug === "Enabled") {
-    const present = await presentCards(qmp.run);
-    const absent = started.spec.networks?.find(({ name }) => !present.includes(name));
-    if (absent !== undefined)
-      throw new QuorateError("LiveUnavailable", `its card "${absent.name}" is being added or removed; try again`);
-  }
   const mtus: Record<string, number> = {};
   for (const { name, model } of started.spec.networks ?? [])
     if (model !== "E1000e")
       mtus[name] = (await qmp.run<number>("qom-get", { path: `network-${name}`, property: "host_mtu" })) || 1500;
   const spec = { ...started.spec, hardware: { ...hardware, machineType } };
   return { ...facts, definition: { ...started, spec }, mtus, sizes };
+}
+
+/** The target would be built with a device that the source lacks. @throws QuorateError LiveUnavailable */
+async function requireSettled(qmp: MigrationMonitor, devices: readonly GuestDevice[]): Promise<void> {
+  for (const kind of ["network", "volume"] as const) {
+    const present = (await presentDevices(qmp.run, kind)).map((name) => `${kind}/${name}`);
+    const absent = devices.find(({ name }) => name.startsWith(`${kind}/`) && !present.includes(name));
+    if (absent !== undefined)
+      throw new QuorateError("LiveUnavailable", `its device ${absent.name} is being added or removed; try again`);
+  }
 }

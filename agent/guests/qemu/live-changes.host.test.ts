@@ -1,4 +1,4 @@
-/** Limits, cards and CDs of a running machine, on real QEMU. */
+/** Limits, cards, disks and CDs of a running machine, on real QEMU. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
@@ -13,6 +13,7 @@ const IMAGES = "/var/lib/quorate/images";
 const lan = { name: "lan", bridge: "br0" };
 const machine = (spec, more = {}) => testMachine({ memoryBytes: 16 * MIB, spec, ...more });
 const withSpec = (guest, spec) => ({ ...guest, spec: { ...guest.spec, ...spec } });
+const disk = (volume, more = {}) => ({ storage: "pool", vmid: 100, volume, sizeBytes: MIB, ...more });
 
 let n1, n2;
 
@@ -27,13 +28,20 @@ async function start(node, guest) {
   return withSpec(guest, { hardware });
 }
 
+async function attach(node, guest, name) {
+  const made = (await node.disks(guest)).find(({ volume }) => volume === name);
+  await node.guests.hotPlug(guest).attach(guest, made);
+}
+
 /** As the agent does, until nothing is pending. @returns the guest with its hardware */
 async function settle(node, wanted, meanwhile = async () => {}) {
   let guest = wanted;
   const isSettled = async () => {
-    const { hardware = guest.spec.hardware, pendingChanges, obstacle } = await node.guests.reconcile(guest);
+    const { hardware = guest.spec.hardware, pendingChanges, obstacle, volumes } = await node.guests.reconcile(guest);
     guest = withSpec(guest, { hardware });
     if (obstacle !== undefined) assert.equal(obstacle.reason, "DeviceNotReleased", obstacle.message);
+    for (const volume of volumes?.remove ?? []) await node.guests.hotPlug(guest).detach(guest, volume);
+    for (const volume of volumes?.add ?? []) await attach(node, guest, volume);
     await meanwhile();
     return pendingChanges.length === 0;
   };
@@ -41,8 +49,8 @@ async function settle(node, wanted, meanwhile = async () => {}) {
   return guest;
 }
 
-/** What a guest's ACPI does when it is asked for a card, by the ports of QEMU's docs/specs/acpi_pci_hotplug. */
-async function releaseCards(node) {
+/** What a guest's ACPI does when it is asked for a device, by the ports of QEMU's docs/specs/acpi_pci_hotplug. */
+async function releaseDevices(node) {
   const port = (line) => node.qmp("human-monitor-command", { "command-line": line });
   await port(`o/w 0xcd0 ${await node.qmp("qom-get", { path: "bridge/bridge", property: "acpi-pcihp-bsel" })}`);
   const asked = Number((await port("i/w 0xcc4")).split("=")[1]);
@@ -56,16 +64,28 @@ async function observed(node) {
   for (const { name: path, type } of devices) {
     const get = (property) => node.qmp("qom-get", { path, property });
     seen[path] = [type];
+    if (path.startsWith("volume-"))
+      for (const property of ["parent_bus", type.includes("scsi") ? "scsi-id" : "addr", "serial", "drive", "werror"])
+        seen[path].push(await get(property));
     if (!path.startsWith("network-")) continue;
     const bridge = await node.sh(`readlink /sys/class/net/${await get("netdev")}/master`);
     seen[path].push(await get("parent_bus"), await get("addr"), await get("mac"), bridge);
   }
-  const drives = (await node.qmp("query-block")).map(({ qdev, inserted, tray_open }) => [
-    qdev,
-    inserted.file,
-    tray_open,
-  ]);
-  return { seen, drives, taps: await node.sh("ls /sys/class/net | grep -c ^q || true") };
+  // QEMU knows a disk that it got while it ran only by its descriptor.
+  const drives = (await node.qmp("query-block"))
+    .map(({ qdev, inserted: { file, cache, detect_zeroes, image }, tray_open }) =>
+      qdev.includes("volume-") ? [qdev, cache.direct, detect_zeroes, image["virtual-size"]] : [qdev, file, tray_open],
+    )
+    .sort();
+  const taps = await node.sh("ls /sys/class/net | grep -c ^q || true");
+  return { seen, drives, taps, open: await openDisks(node) };
+}
+
+/** The volumes whose files QEMU has open. */
+async function openDisks(node) {
+  const [{ pid }] = await node.guests.states([testMachine()]);
+  const files = await node.sh(`readlink /proc/${pid}/fd/* || true`);
+  return [...files.matchAll(/vm-100-(\w+)/g)].map(([, volume]) => volume).sort();
 }
 
 async function migrate(from, to, guest, meanwhile = async () => {}) {
@@ -163,6 +183,42 @@ describe("a running machine", { skip }, () => {
     }
   });
 
+  test("keeps a disk until the guest releases it, and leaves other changes of volumes to a restart", async () => {
+    const bare = await start(n1, machine({ hotPlug: "Enabled" }, { volumes: [disk("root")] }));
+    const withDisks = (...volumes) => ({ ...bare, volumes });
+    const [before, hotPlug] = [await observed(n1), n1.guests.hotPlug(bare)];
+    const guest = withDisks(disk("root"), disk("data"));
+    // Only root can open it, as with each file that is outside the machine's view of the host.
+    await n1.sh("truncate -s 1M /run/pool/vm-100-data; chmod 600 /run/pool/vm-100-data");
+    const data = { volume: "data", path: "/run/pool/vm-100-data", direct: false };
+    await assert.rejects(hotPlug.attach(guest, { ...data, path: "/run/pool/none" }), /no such file/);
+    await assert.rejects(hotPlug.attach(guest, { ...data, device: [1, 1] }), /device/);
+    assert.deepEqual([await observed(n1), (await n1.guests.reconcile(bare)).pendingChanges], [before, []]);
+
+    await hotPlug.attach(guest, data);
+    const write = 'qemu-io -d /machine/peripheral/volume-data/virtio-backend "write -P 65 0 512"';
+    await n1.qmp("human-monitor-command", { "command-line": write });
+    assert.equal(await n1.sh(`head -c3 ${data.path}`), "AAA");
+    assert.deepEqual([await hotPlug.detach(bare, "data"), await openDisks(n1)], [false, ["data", "root"]]);
+    await releaseDevices(n1);
+    await assert.rejects(n1.guests.live.describe(bare), /volume.data is being added or removed/);
+    await until("the release", () => n1.agent().hotPlug(bare).detach(bare, "data"));
+    assert.deepEqual(await observed(n1), before);
+
+    const changes = async (wanted) => {
+      const { volumes, pendingChanges } = await n1.guests.reconcile(wanted);
+      return [volumes && [...volumes.add, ...volumes.remove], pendingChanges];
+    };
+    for (const cold of [
+      withDisks(disk("root"), disk("data", { bus: "SATA" })),
+      withDisks(disk("root"), disk("data", { bootOrder: 1 })),
+      withDisks(disk("other")),
+    ])
+      assert.deepEqual(await changes(cold), [[], ["volumes"]]);
+    await n1.sh("sed -i s/followsSpec/other/ /run/quorate/started/lab.web1.json");
+    assert.deepEqual(await changes(guest), [undefined, ["volumes"]]);
+  });
+
   test("changes bridge and CD without hotPlug, unless an earlier release has started it", async () => {
     const guest = await start(n1, machine({ networks: [lan], cdDrives: [{ name: "cd", image: "a" }] }));
     const pending = async (spec) => (await n1.guests.reconcile(withSpec(guest, spec))).pendingChanges;
@@ -184,19 +240,23 @@ describe("a running machine", { skip }, () => {
     const spec = fc.record({
       networks: fc.subarray(["a", "b", "c", "d"]).chain(cardsOf),
       cdDrives: fc.constantFrom("a", "b").map((image) => [{ name: "cd", image }]),
+      disks: fc.subarray([disk("v1"), disk("s1", { bus: "SCSI" }), disk("v2"), disk("s2", { bus: "SCSI" })]),
     });
+    const edited = (guest, { disks, ...spec }) => ({ ...withSpec(guest, spec), volumes: [disk("root"), ...disks] });
     const holds = async ([first, ...later]) => {
-      let guest = await start(n1, machine({ hotPlug: "Enabled", ...first }));
-      for (const next of later) guest = await settle(n1, withSpec(guest, next), () => releaseCards(n1));
+      let guest = await start(n1, edited(machine({ hotPlug: "Enabled" }), first));
+      for (const next of later) guest = await settle(n1, edited(guest, next), () => releaseDevices(n1));
       const changed = await observed(n1);
-      const added = withSpec(guest, { networks: [...guest.spec.networks, lan] });
+      const volumes = [...guest.volumes, disk("late")];
+      const added = { ...withSpec(guest, { networks: [...guest.spec.networks, lan] }), volumes };
       await migrate(n1, n2, guest, async () => {
         await n1.guests.reconcile(added);
+        await attach(n1, added, "late");
         assert.deepEqual(await observed(n1), changed, "a change waits for the end of a migration");
       });
       assert.deepEqual(await observed(await settle(n2, guest).then(() => n2)), changed);
       await n2.guests.stop(guest, { timeoutSeconds: 0 });
-      await start(n1, guest);
+      assert.deepEqual((await start(n1, guest)).spec.hardware, guest.spec.hardware);
       assert.deepEqual(await observed(n1), changed);
       await n1.guests.stop(guest, { timeoutSeconds: 0 });
     };
@@ -205,10 +265,14 @@ describe("a running machine", { skip }, () => {
   });
 
   if (LONG)
-    test("of Linux uses a new card, also after a migration, and releases it", { skip: !tinyImages() }, async () => {
+    test("of Linux uses a new card and a new disk, also after a migration, and releases them", {
+      skip: !tinyImages(),
+    }, async () => {
       const without = await start(n1, tinyMachine({ hotPlug: "Enabled" }));
       await n1.untilBooted();
-      const guest = await settle(n1, withSpec(without, { networks: [lan] }));
+      const volumes = [...without.volumes, disk("data")];
+      const guest = await settle(n1, { ...withSpec(without, { networks: [lan] }), volumes });
+      await n1.inGuest("until [ -b /dev/vdb ]; do sleep 1; done; echo written | dd of=/dev/vdb conv=fsync");
       await n1.inGuest("until ip link set eth0 up; do sleep 1; done; ip address add 192.0.2.2/24 dev eth0");
       const pings = async (node) => {
         await node.sh("ip address add 192.0.2.1/24 dev br0");
@@ -217,7 +281,8 @@ describe("a running machine", { skip }, () => {
       await pings(n1);
       await migrate(n1, n2, guest);
       await pings(n2);
-      await settle(n2, withSpec(guest, { networks: [] }));
-      assert.equal(await n2.inGuest("ls /sys/class/net"), "lo");
+      assert.equal(await n2.inGuest("echo 3 >/proc/sys/vm/drop_caches; head -c7 /dev/vdb"), "written");
+      await settle(n2, { ...withSpec(guest, { networks: [] }), volumes: without.volumes });
+      assert.equal(await n2.inGuest("echo $(ls /sys/class/net; ls /dev/vd?)"), "lo /dev/vda");
     });
 });

@@ -2,20 +2,23 @@ import type { GuestCDDrive } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import type { GuestFault, GuestKey, GuestProcess, ReconcileOptions } from "../driver.ts";
+import { notChanged, notReleased } from "../device-faults.ts";
+import type { Disk, GuestFault, GuestKey, GuestProcess, HotPlug, ReconcileOptions, VolumeChanges } from "../driver.ts";
 import {
   type Changes,
   HostLimits,
   limitNotApplied,
   limitVolumes,
   type Machine,
+  type MachineSpec,
   type MachineSupport,
   nodeName,
   tapsOf,
 } from "../machine/index.ts";
 import { guestId, invalid } from "../names.ts";
 import { idOf, imageNode } from "./device-args.ts";
-import { addCard, askForCard, dropCard, moveCard, presentCards, type Running, unlessRefused } from "./hot-cards.ts";
+import { addCard, askForCard, dropCard, moveCard, presentDevices, type Running, unlessRefused } from "./hot-cards.ts";
+import { attachDisk, detachDisk, planVolumes } from "./hot-disks.ts";
 import type { Monitors } from "./monitors.ts";
 import { readStarted, writeStarted } from "./started.ts";
 
@@ -34,12 +37,13 @@ interface LiveChangesParts {
 
 interface Outcome {
   readonly obstacle?: GuestFault | undefined;
+  readonly volumes?: VolumeChanges | undefined;
   /** Devices are left alone until then, while the spec is this one. */
   readonly failed?: { readonly spec: string; readonly until: number; readonly fault: GuestFault } | undefined;
 }
 
 /** Brings the limits, cards and CDs of running machines in line with their definitions. Each record says what its machine has now. */
-export class LiveChanges {
+export class LiveChanges implements HotPlug<MachineSpec> {
   readonly #parts: LiveChangesParts;
   readonly #limits: HostLimits;
   /** The last one stands while a snapshot or a migration is in the way. */
@@ -71,14 +75,37 @@ export class LiveChanges {
       const machine = this.#running(guest, record);
       const devices = record.followsSpec ? await this.#changeDevices(machine, guest, paths) : {};
       const limits = await this.#limit(machine, guest);
-      this.#outcomes.set(guestId(guest), { ...devices, obstacle: devices.obstacle ?? limits });
+      const { volumes, obstacle } = await volumeChanges(machine, guest);
+      this.#outcomes.set(guestId(guest), { ...devices, volumes, obstacle: devices.obstacle ?? obstacle ?? limits });
       record = machine.record;
     });
-    const { obstacle } = this.#outcomes.get(guestId(guest)) ?? {};
+    const { obstacle, volumes } = this.#outcomes.get(guestId(guest)) ?? {};
     const { hardware, hotPlug } = record?.spec ?? {};
     const isNews =
       hotPlug === "Enabled" && hardware !== undefined && hardware.revision > (guest.spec.hardware?.revision ?? 0);
-    return { ...(obstacle && { obstacle }), ...(isNews && { hardware }) };
+    return { ...(obstacle && { obstacle }), ...(isNews && { hardware }), ...(volumes && { volumes }) };
+  }
+
+  async attach(guest: Machine, disk: Disk): Promise<void> {
+    await this.#change(guest, async (machine) => {
+      await attachDisk(machine, guest, disk);
+      await this.#limit(machine, guest);
+    });
+  }
+
+  async detach(guest: Machine, volume: string): Promise<boolean> {
+    let isDetached = false;
+    await this.#change(guest, async (machine) => {
+      isDetached = await detachDisk(machine, volume);
+    });
+    return isDetached;
+  }
+
+  #change(guest: Machine, work: (machine: Running) => Promise<void>): Promise<void> {
+    return this.#parts.whenUndisturbed(guest, async () => {
+      const record = await readStarted(this.#parts.host, guest);
+      if (record !== undefined && hasHotPlug(record)) await work(this.#running(guest, record));
+    });
   }
 
   #running(guest: Machine, record: Machine): Running {
@@ -94,8 +121,11 @@ export class LiveChanges {
       async process() {
         const user = /^Uid:\t(\d+)/m.exec(String(await host.readFile(`/proc/${await pidOf(guest)}/status`)))?.[1];
         if (user === undefined) throw new QuorateError("NotStarted", `guest "${guest.name}" has ended`);
-        return { user: Number(user), vhostNet: (await support.require(guest.name, record.spec)).vhostNet };
+        const { offer, ioUring, vhostNet } = await support.require(guest.name, record.spec);
+        return { user: Number(user), accelerator: offer.accelerator, ioUring, vhostNet };
       },
+      addNode: (disk: Disk, describe: (path: string) => Record<string, unknown>) =>
+        monitors.with(guest, (qmp) => qmp.withDisk(host, disk, (path) => qmp.command("blockdev-add", describe(path)))),
     };
     return machine;
   }
@@ -123,16 +153,15 @@ export class LiveChanges {
     let fault: GuestFault | undefined;
     const attempt = (what: string, work: Promise<unknown>) =>
       work.catch((error: unknown) => {
-        const message = `${what}: ${classify(error).message}. Correct that, or stop and start the guest`;
-        fault ??= { reason: "DeviceNotChanged", message: message.slice(0, 2000) };
+        fault ??= notChanged(`${what}: ${classify(error).message}`);
       });
     let held: GuestFault | undefined;
     if (machine.record.spec.hotPlug === "Enabled") {
-      const present = await presentCards(machine.qmp);
+      const present = await presentDevices(machine.qmp, "network");
       for (const { name } of machine.record.spec.networks ?? []) {
         if (networks.some((network) => network.name === name)) continue;
         if (!present.includes(name)) await attempt(`network "${name}" is not removed`, dropCard(machine, name));
-        else if (await askForCard(machine, name)) held ??= notReleased(name);
+        else if (await askForCard(machine, name)) held ??= notReleased(`the card of network "${name}"`);
       }
       for (const network of networks.filter(({ name }) => !present.includes(name)))
         await attempt(`network "${network.name}" is not added`, addCard(machine, network, networks));
@@ -145,6 +174,18 @@ export class LiveChanges {
     }
     return { obstacle: fault ?? held, failed: fault && { spec, until: now + RETRY_MS, fault } };
   }
+}
+
+/** An earlier release has ignored the field. */
+function hasHotPlug({ followsSpec, spec }: Machine): boolean {
+  return followsSpec === true && spec.hotPlug === "Enabled";
+}
+
+/** Their disks need the storages and the Guest's status, so the caller makes these changes. */
+async function volumeChanges({ qmp, record }: Running, guest: Machine): Promise<Outcome> {
+  if (!hasHotPlug(record)) return {};
+  const { changes, refusals } = planVolumes(record, guest, await presentDevices(qmp, "volume"));
+  return { volumes: changes, obstacle: refusals.map(notChanged)[0] };
 }
 
 function hasWork(record: Machine, guest: Machine): boolean {
@@ -162,14 +203,6 @@ function changedCds({ followsSpec, spec }: Machine, guest: Machine): GuestCDDriv
   return (followsSpec ? (guest.spec.cdDrives ?? []) : []).filter(({ name, image }) =>
     spec.cdDrives?.some((drive) => drive.name === name && drive.image !== image),
   );
-}
-
-function notReleased(name: string): GuestFault {
-  const remedy = "its system needs ACPI hot-plug. If this lasts, stop and start the guest";
-  return {
-    reason: "DeviceNotReleased",
-    message: `the guest has not released the card of network "${name}"; ${remedy}`,
-  };
 }
 
 /** Also if the guest has locked the drive. The old image stays if QEMU cannot open the new one. */

@@ -39,16 +39,16 @@ const START_WITHIN_MS = 30_000;
 /** Virtual machines, each a transient systemd unit of the host: they outlive the agent. */
 export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implements GuestDriver<MachineSpec> {
   readonly name = "QEMU";
+  readonly hotPlug: LiveChanges;
   readonly #units: HostUnits;
   readonly #parts: LaunchParts;
-  readonly #changes: LiveChanges;
 
   constructor(options: QemuOptions) {
     super(options, Monitors);
     const { host, otherNodes = () => [], translationBufferMiB } = options;
     this.#units = new HostUnits(host);
     this.#parts = { ...this.parts, users: new GuestUsers(host), otherNodes, translationBufferMiB };
-    this.#changes = new LiveChanges({
+    this.hotPlug = new LiveChanges({
       ...this.parts,
       monitors: this.monitors,
       pidOf: (guest) => this.pidOf(guest),
@@ -137,7 +137,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   }
 
   protected async cleanUp(guest: GuestProcess): Promise<void> {
-    this.#changes.forget(guest);
+    this.hotPlug.forget(guest);
     const started = await readStarted(this.host, guest);
     if (started === undefined) return;
     // It has failed if it was killed, or was the target of a migration whose stream broke.
@@ -148,7 +148,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
   }
 
   protected override change(guest: Machine, { image }: ReconcileOptions): Promise<Changes> {
-    return this.#changes.apply(guest, image);
+    return this.hotPlug.apply(guest, image);
   }
 
   protected inspect(guest: Machine): Promise<Inspection> {

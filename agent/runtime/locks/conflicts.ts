@@ -18,6 +18,7 @@ export const OPERATIONS = {
   Promotion: "change of its mirror role",
   Removal: "removal of replication job",
   Rewind: "rollback of its disks",
+  VolumeChange: "change of its volumes",
 } as const;
 
 /** States that hold a guest like an operation. They follow from objects and journals, so they survive a restart. */
@@ -47,34 +48,48 @@ export const MIGRATION = ["MigrationTransfer", ...SHARED_CUTOVER, "MigrationCuto
 const EXCLUSIVE = ["Restore", "MigrationCutover", "Promotion"] as const;
 /** Admits only jobs and mirrors, which the cutover can abort. */
 const ONLY_RUNS: Row = {
-  Waits: ["Snapshot", "Backup", "Promotion"],
+  Waits: ["Snapshot", "Backup", "Promotion", "VolumeChange"],
   Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
 };
 
 /** By holder, what happens to each request. A request that is not listed runs. */
 const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
-  Start: { Waits: ["Promotion"], Refused: ["Start", "Lineage", ...RESTORES] },
-  Lineage: { Waits: ["Restore", "Promotion"], Refused: ["Start", "Lineage"] },
+  Start: { Waits: ["Promotion", "VolumeChange"], Refused: ["Start", "Lineage", ...RESTORES] },
+  Lineage: { Waits: ["Restore", "Promotion", "VolumeChange"], Refused: ["Start", "Lineage"] },
   Replication: { Waits: ["Removal"], Aborts: EXCLUSIVE },
   Mirror: { Waits: ["Mirror", "Removal"], Aborts: EXCLUSIVE },
-  Snapshot: { Waits: ["Snapshot", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE] },
-  Backup: { Waits: ["Backup", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE] },
+  Snapshot: { Waits: ["Snapshot", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE, "VolumeChange"] },
+  Backup: { Waits: ["Backup", ...SHARED_CUTOVER, "Removal", ...EXCLUSIVE, "VolumeChange"] },
   BackupUpload: { Aborts: ["Rewind"] },
   RestoreDownload: { Waits: ["RestoreDownload"], Aborts: ["Start", ...MIGRATION, "Promotion"] },
-  Restore: { Waits: [...READERS, ...MIGRATION, "Restore", "Promotion", "Removal"], Refused: ["Start", "Lineage"] },
-  MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal"], Aborts: ["Promotion"] },
+  Restore: {
+    Waits: [...READERS, ...MIGRATION, "Restore", "Promotion", "Removal", "VolumeChange"],
+    Refused: ["Start", "Lineage"],
+  },
+  MigrationTransfer: { Refused: [...RESTORES, "MigrationTransfer", "Removal", "VolumeChange"], Aborts: ["Promotion"] },
   // The target gets no further snapshot, so only those may be taken that the next run replaces.
   MigrationMemory: ONLY_RUNS,
   MigrationShutdown: ONLY_RUNS,
-  MigrationCutover: { Waits: [...READERS, "Promotion"], Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"] },
-  Promotion: { Waits: [...READERS, ...MIGRATION, "Promotion", "Removal"], Refused: ["Start", "Lineage", ...RESTORES] },
+  MigrationCutover: {
+    Waits: [...READERS, "Promotion", "VolumeChange"],
+    Refused: ["Start", ...RESTORES, ...MIGRATION, "Removal"],
+  },
+  Promotion: {
+    Waits: [...READERS, ...MIGRATION, "Promotion", "Removal", "VolumeChange"],
+    Refused: ["Start", "Lineage", ...RESTORES],
+  },
   Removal: { Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal"] },
   Rewind: { Waits: ["BackupUpload"] },
-  Arrival: { Waits: [...READERS, ...MIGRATION, "Removal"], Refused: ["Start", ...RESTORES] },
-  Departure: { Waits: ["Mirror", "Backup"], Refused: ["Snapshot", ...RESTORES, "Removal"] },
-  Handover: { Refused: RESTORES },
-  Standby: { Refused: [...READERS, ...RESTORES] },
-  Activation: { Waits: [...READERS, ...RESTORES] },
+  // Jobs and mirrors continue: the guest gets a volume only after a run that had it.
+  VolumeChange: {
+    Waits: ["Snapshot", "Backup", "Restore", ...MIGRATION, "Promotion", "VolumeChange"],
+    Refused: ["Start"],
+  },
+  Arrival: { Waits: [...READERS, ...MIGRATION, "Removal", "VolumeChange"], Refused: ["Start", ...RESTORES] },
+  Departure: { Waits: ["Mirror", "Backup", "VolumeChange"], Refused: ["Snapshot", ...RESTORES, "Removal"] },
+  Handover: { Waits: ["VolumeChange"], Refused: RESTORES },
+  Standby: { Refused: [...READERS, ...RESTORES, "VolumeChange"] },
+  Activation: { Waits: [...READERS, ...RESTORES, "VolumeChange"] },
 };
 
 export interface Holder {

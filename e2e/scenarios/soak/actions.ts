@@ -181,6 +181,23 @@ export const ACTIONS = {
     await soak.east.quorate(`restart ${name}`);
   },
 
+  "hot-plugged volume": async (soak) => {
+    const machine = () => soak.east.get<Guest>("guest", MACHINE);
+    const patch = (...ops: object[]) =>
+      soak.east.kubectl(`patch guest ${MACHINE} --type=json -p ${JSON.stringify(ops)}`);
+    const has = async (device: string) =>
+      (await machine()).status?.hardware?.devices.some(({ name }) => name === device) === true;
+    // The release that an upgrade test begins with lacks the field.
+    await patch({ op: "add", path: "/spec/machine/hotPlug", value: "Enabled" });
+    if (!(await has("scsi"))) await soak.east.quorate(`restart ${MACHINE}`);
+    const name = soak.newName("hot");
+    await patch({ op: "add", path: "/spec/volumes/-", value: { name, storageName: "trees", size: "16Mi" } });
+    await until(`volume ${name}`, () => has(`volume/${name}`));
+    const path = `/spec/volumes/${(await machine()).spec.volumes?.findIndex((volume) => volume.name === name)}`;
+    await patch({ op: "test", path: `${path}/name`, value: name }, { op: "remove", path });
+    await until(`the release of volume ${name}`, async () => !(await has(`volume/${name}`)));
+  },
+
   "helm upgrade": ({ east: { lab } }, _, random) => {
     const mark = random.int(1, 1e9);
     const values = ["agent", "controllers"].map((part) => `--set-string=${part}.podAnnotations.soak=${mark}`);

@@ -60,7 +60,10 @@ export async function requireNoLeaks(soak: Soak): Promise<void> {
 
 async function leaksOn(host: LabHost, guests: readonly Guest[]): Promise<string[]> {
   const lines = async (script: string) => (await host.output("sh", ["-c", script])).split("\n").filter(Boolean);
-  const volumes = guests.flatMap(({ spec, status }) => spec.volumes?.map(({ name }) => `vm-${status?.vmid}-${name}`));
+  // A removed volume keeps its disk.
+  const volumes = guests.flatMap(({ spec, status }) =>
+    [...(spec.volumes ?? []), ...(status?.volumes ?? [])].map(({ name }) => `vm-${status?.vmid}-${name}`),
+  );
   const data = await lines(
     "zfs list -H -r -t all -o name tank/guests | tail -n +2; btrfs subvolume list /srv/btrfs | cut -d' ' -f9-",
   );

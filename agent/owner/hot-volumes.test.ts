@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { pino } from "pino";
+import { systemClock as clock } from "../../lib/clock.ts";
+import { HostMemory } from "../guests/index.ts";
+import { FakeHost } from "../host/testing/fake-host.ts";
+import { GuestLocks } from "../runtime/index.ts";
+import { Storages } from "../storage/index.ts";
+import { HotVolumes } from "./hot-volumes.ts";
+
+/** Asks for the volume `data` on n1. @returns the obstacle, what was done, and the volumes on record */
+async function add({ storageName = "tank", storage = {}, entry = [], holder = "", exists = false }) {
+  using host = new FakeHost();
+  const done = [];
+  const tank = {
+    ...{ shared: false, replication: {}, requireGuest: async () => undefined },
+    inspect: async (ids) => ids.map((id) => ({ id, exists, versions: [] })),
+    destroy: async () => void done.push("destroy"),
+    ...storage,
+  };
+  const cluster = () => ({ spec: { storages: [{ name: "tank", type: "ZFS" }] } });
+  const storages = new Storages({ host, node: "n1", cluster, drivers: { ZFS: () => tank } });
+  const volumes = ["root", "data"].map((name) => ({ name, storageName, size: "1Mi", replicate: true }));
+  const guest = {
+    metadata: { name: "web1", uid: "u1" },
+    spec: { resources: { cpu: 1, memory: "96Mi" }, volumes, machine: { driver: "QEMU" } },
+    status: { nodeName: "n1", lastNodeName: "n1", vmid: 100, volumes: [{ name: "root" }, ...entry] },
+  };
+  const job = { metadata: { name: "web1.n2" }, spec: { guestName: "web1", targetNodeName: "n2" } };
+  const provision = async () => {
+    done.push("provision");
+    throw new Error("No space left on device");
+  };
+  const [locks, memory] = [new GuestLocks(clock), new HostMemory(host, "lab")];
+  using _lock = holder ? locks.tryAcquire("web1", { operation: holder }) : undefined;
+  const { reason, message } = await new HotVolumes({
+    ...{ host, clock, locks, memory, storages, node: "n1", namespace: "lab", log: pino({ enabled: false }) },
+    drivers: { provision },
+    caches: { guest: () => guest, record: () => undefined, jobs: () => [job] },
+  }).change("web1", { attached: ["root"], add: ["data"], remove: [] });
+  assert.deepEqual((await memory.complete(guest, true)).status.volumes, guest.status.volumes);
+  return { obstacle: `${reason}: ${message}`, done };
+}
+
+for (const [name, given, obstacle, done = []] of [
+  ["its storage is missing", { storageName: "none" }, /^DeviceNotChanged: .*"none" .* is not on this node/],
+  ["its pool is full", { storage: { health: async () => "Full" } }, /^DeviceNotChanged: .*"tank" is full/],
+  ["a job could not copy it", { storage: { replication: undefined } }, /set replicate: false/],
+  ["its image does not fit", {}, /"data" is not added: .*No space left/, ["provision", "destroy"]],
+  ["a disk that was there is unfit", { exists: true }, /"data" is not added/, ["provision"]],
+  ["its data are elsewhere", { entry: [{ name: "data", lastNodeName: "n2" }] }, /newest data are on n2/],
+  ["a snapshot is being taken", { holder: "Snapshot" }, /^Preparing: .*busy: snapshot/],
+  ["the guest migrates", { holder: "MigrationTransfer" }, /^Preparing: .*busy: migration/],
+])
+  test(`a running guest gets no volume, and no new disk stays, if ${name}`, async () => {
+    const result = await add(given);
+    assert.match(result.obstacle, obstacle);
+    assert.deepEqual(result.done, done);
+  });

@@ -1,0 +1,100 @@
+/** Volumes that a running machine gets and loses. The last volume of a history is attached only if all jobs work again. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { simulate } from "../testing/thread.ts";
+
+const service = "m101";
+const op = (name, fields = {}) => ({ op: name, service, ...fields });
+const power = (node, on) => ({ op: "node.power", node, on });
+const link = (node, fields) => ({ op: "transfer.link", node, ...fields });
+const add = op("volume.add");
+const migrate = (target, mode = "live") => op("service.move", { target, mode });
+
+/** @returns the starts, live migrations and attached volumes after the first start. A start with older data is a failover */
+async function play(steps, end, targets = ["node2"]) {
+  const node = { power: true, network: true };
+  const jobs = Object.fromEntries(targets.map((target) => [target, { schedule: "daily" }]));
+  const machine = { node: "node1", machine: true, hot_plug: true, volumes: 1, jobs };
+  const ordered = Object.entries(steps).sort(([a], [b]) => a - b);
+  const events = await simulate(
+    parseScenario({
+      ...{ timings: "quorate", cluster: { protection: true }, settled_at: end - 1, end_time: end },
+      setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },
+      steps: [...ordered.map(([, ops]) => [ops].flat()), [{ op: "delay" }]],
+      step_times: [...ordered.map(([time]) => Number(time)), end - 1],
+    }),
+  );
+  assert.deepEqual(
+    events.filter((event) => event.class === "violation"),
+    [],
+  );
+  const shown = events.filter(({ kind }) => /^data\.(start|resume|plug)$/.test(kind)).slice(1);
+  return shown.map(
+    ({ kind, node, volume, record, newest }) => `${volume ?? (record === newest ? kind.slice(5) : "failover")} ${node}`,
+  );
+}
+
+test("a new volume is replicated at once, is attached, and fails over", async () => {
+  assert.deepEqual(await play({ 20: add, 32: power("node1", false) }, 60), ["disk-1 node1", "failover node2"]);
+});
+
+test("a volume waits for its copy, and a failover meanwhile creates it", async () => {
+  const steps = { 20: [link("node2", { up: false }), add], 30: power("node1", false), 31: link("node2") };
+  const later = { 70: power("node1", true), 110: add };
+  assert.deepEqual(await play({ ...steps, ...later }, 130), ["failover node2", "disk-2 node2"]);
+});
+
+test("a shutdown sends the last difference to a copy that lacks the new volume", async () => {
+  const steps = {
+    40: [link("node2", { seconds: 20, only_full: true }), add],
+    43: { op: "node.shutdown", node: "node1" },
+  };
+  assert.deepEqual(await play(steps, 110), ["start node2"]);
+});
+
+for (const mode of LONG ? ["live", "restart"] : ["live"])
+  test(`a volume that waits for a copy travels with a migration (${mode})`, async () => {
+    const steps = { 18: [link("node3", { up: false }), add], 25: migrate("node2", mode), 45: link("node3") };
+    const later = { 46: op("job.run", { target: "node3" }), 60: add };
+    const arrival = mode === "live" ? ["resume node2", "disk-1 node2"] : ["start node2"];
+    assert.deepEqual(await play({ ...steps, ...later }, 80, ["node2", "node3"]), [...arrival, "disk-2 node2"]);
+  });
+
+if (LONG)
+  test("a volume that is added during a live migration is attached after it, and a removed one stays behind", async () => {
+    const steps = { 10: migrate("node2"), 11: add, 45: op("volume.remove"), 55: migrate("node3"), 80: add };
+    assert.deepEqual(await play(steps, 100), ["resume node2", "disk-1 node2", "resume node3", "disk-2 node3"]);
+  });
+
+if (LONG)
+  test("a removed volume is attached again when the guest is back on its node, and follows it", async () => {
+    const steps = { 10: add, 22: op("volume.remove"), 28: migrate("node2"), 45: migrate("node1") };
+    const later = { 65: op("volume.add", { name: "disk-1" }), 80: migrate("node2") };
+    const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1", "resume node2"];
+    assert.deepEqual(await play({ ...steps, ...later }, 100), expected);
+  });
+
+if (LONG)
+  test("a volume is attached when its pool has space again", async () => {
+    const steps = { 10: [{ op: "pool.fill", node: "node1" }, add], 20: { op: "pool.mend", node: "node1" } };
+    assert.deepEqual(await play(steps, 50), ["disk-1 node1"]);
+  });
+
+if (LONG)
+  for (let second = 20.5; second < 42; second += 1.5) {
+    const slow = { 19: [link("node2", { seconds: 3 }), link("node3", { seconds: 5 })], 20: add };
+    const fast = [link("node2"), link("node3")];
+    test(`no failover is refused when the host fails at second ${second}`, async () => {
+      const steps = { ...slow, [second]: [power("node1", false), ...fast], 90: power("node1", true), 130: add };
+      assert.match((await play(steps, 160, ["node2", "node3"])).join(), /^(disk-1 node1,)?failover (\w+),disk-2 \2$/);
+    });
+    test(`the volume is attached when the agent restarts at second ${second}`, async () => {
+      const restart = {
+        [second]: { op: "agent.kill", node: "node1" },
+        [second + 2]: { op: "agent.ensure", node: "node1" },
+      };
+      assert.deepEqual(await play({ ...slow, ...restart }, 90, ["node2", "node3"]), ["disk-1 node1"]);
+    });
+  }
