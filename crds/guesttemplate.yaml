@@ -535,7 +535,7 @@ spec:
                 container:
                   title: TemplateContainer
                   type: object
-                  description: A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+                  description: A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while it runs. Other changes take effect at its next start.
                   properties:
                     image:
                       type: string

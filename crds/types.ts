@@ -2358,7 +2358,8 @@ export interface GuestSpec {
    */
   machine?: GuestMachine;
   /**
-   * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+   * A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while
+   * it runs. Other changes take effect at its next start.
    */
   container?: GuestContainer;
   /**
@@ -3438,7 +3439,8 @@ export interface GuestNetworkData {
 }
 
 /**
- * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+ * A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while
+ * it runs. Other changes take effect at its next start.
  */
 export interface GuestContainer {
   /**
@@ -4220,7 +4222,8 @@ export interface GuestTemplateSpec {
    */
   machine?: TemplateMachine;
   /**
-   * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+   * A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while
+   * it runs. Other changes take effect at its next start.
    */
   container?: TemplateContainer;
   /**
@@ -4561,7 +4564,8 @@ export interface TemplateNetworkData {
 }
 
 /**
- * A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+ * A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while
+ * it runs. Other changes take effect at its next start.
  */
 export interface TemplateContainer {
   /**

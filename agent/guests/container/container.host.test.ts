@@ -169,6 +169,40 @@ describe("a container of LXC", { skip }, () => {
     await until("no device", () => driver.upkeep().then(async () => !(await sh("ls /sys/class/net")).includes("q100")));
   });
 
+  test("gets and loses interfaces, also across a reboot, unless an earlier release has started it", async () => {
+    await start();
+    const eth1 = {
+      ...eth0,
+      name: "eth1",
+      address: "192.0.2.11/24",
+      ipv6Address: "2001:db8::11/64",
+      ipv6Gateway: "2001:db8::1",
+    };
+    const reconcile = (...networks) => driver.reconcile({ ...ct, spec: { ...ct.spec, networks } }, {});
+    const links = () => inside("echo $(ip -o link | grep -o ' eth[0-9]')");
+    const both = { pendingChanges: [], addresses: ["192.0.2.11", "192.0.2.10", "2001:db8::11"] };
+    assert.deepEqual(await reconcile(eth1, eth0), both);
+    assert.match(await inside("ip route"), /^default via 192.0.2.1 dev eth0/);
+    for (const [network, cause] of [
+      [{ name: "eth2", bridge: "br9" }, /"eth2" is not added: .*no bridge br9/],
+      [{ name: "lo", bridge: "br0" }, /"lo" is not added: .*exists/],
+    ]) {
+      const { obstacle, pendingChanges } = await reconcile(eth1, eth0, network);
+      assert.match(obstacle.message, cause);
+      assert.deepEqual([pendingChanges, await sh("ls /sys/class/net | grep -c ^q")], [["container.networks"], "2"]);
+    }
+    assert.deepEqual([(await reconcile(eth1)).pendingChanges, await links()], [[], "eth1"]);
+    assert.match(await inside("ping -c1 192.0.2.1"), /1 packets received/);
+
+    await inside("reboot -f");
+    await until("the reboot", async () => (await links()) === "eth0", 60_000);
+    await until("the interface", () => reconcile(eth1).then(async () => (await links()) === "eth1"), 60_000);
+    assert.match(await inside("ping -c1 192.0.2.1"), /1 packets received/);
+
+    await sh(`sed -i s/interfacesAtStart/other/ /run/quorate/containers/${ct.namespace}.ct/started.json`);
+    assert.deepEqual([(await reconcile()).pendingChanges, await links()], [["container.networks"], "eth1"]);
+  });
+
   test("is frozen for a snapshot, and thawed by the next agent", async () => {
     const lxcState = () => sh(`lxc-info -P /run/quorate/containers -n ${ct.namespace}.ct -sH`);
     const stands = {

@@ -49,7 +49,8 @@ export async function launchContainer(
   await options.launch?.();
   options.signal?.throwIfAborted();
   // After the start is on record: these are the first writes of the new run.
-  await writeStarted(host, { guest, problems: await prepareVolumes(host, guest, mounts) });
+  const problems = await prepareVolumes(host, guest, mounts);
+  await writeStarted(host, { guest, problems, interfacesAtStart: vethsOf(guest).length });
   options.signal?.throwIfAborted();
   // The unit starts only while this file exists. So neither a person nor a tool that restarts units can start it past the start gate.
   const permit = permitOf(guest);

@@ -58,7 +58,7 @@ export function vethsOf(guest: Container): Tap[] {
   return (guest.spec.networks ?? []).map(({ name, bridge, vlan, macAddress }, i) => ({
     name,
     bridge,
-    device: tapName(guest.vmid, i),
+    device: tapName(guest.vmid, guest.vethNumbers?.[i] ?? i),
     macAddress: (macAddress ?? macAddressOf(guest, guest.vmid, name)).toLowerCase(),
     ...(vlan === undefined ? {} : { vlan }),
   }));

@@ -4,6 +4,7 @@ import type { Host } from "../../host/index.ts";
 import type { GuestDetails, GuestFault, GuestKey, ReconcileOptions } from "../driver.ts";
 import { HostLimits, replug, usable } from "../machine/index.ts";
 import { guestId } from "../names.ts";
+import { changeInterfaces } from "./hot-interfaces.ts";
 import { initPid } from "./lxc.ts";
 import { vethsOf } from "./lxc-config.ts";
 import type { Container } from "./shape.ts";
@@ -42,7 +43,11 @@ export class Reconciler {
       started = { ...started, guest: { ...started.guest, hasLimits: true } };
       await writeStarted(this.#host, started);
     }
-    const obstacle = started.guest.hasLimits && (await this.#limits.apply(guest, vethsOf(started.guest)));
+    const changed = await changeInterfaces(this.#host, started, guest);
+    if (changed.started !== started) this.#seen.delete(guestId(guest));
+    started = changed.started;
+    const limits = started.guest.hasLimits && (await this.#limits.apply(guest, vethsOf(started.guest)));
+    const obstacle = changed.obstacle ?? limits;
     const network = await replug(this.#host, vethsOf(started.guest));
     const sizes = await this.#grow(started, guest, grow);
     const fault = network ?? sizes ?? notWritten(started);

@@ -13,7 +13,10 @@ export interface ContainerSpec extends GuestContainer {
   readonly mountPaths?: Readonly<Record<string, string>>;
 }
 
-export type Container = GuestDefinition<ContainerSpec>;
+export interface Container extends GuestDefinition<ContainerSpec> {
+  /** Only in the record of a running container: the number in the name of each veth. Default: the interface's place in the list. */
+  readonly vethNumbers?: readonly number[];
+}
 
 /** The unit begins as that of a machine, so that the same drop-in orders it before the host's shutdown. */
 export function containerProcess({ namespace, name }: GuestKey): GuestProcess {

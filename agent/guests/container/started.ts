@@ -9,6 +9,8 @@ export interface Started {
   readonly guest: Container;
   /** Files of its root that could not be written. */
   readonly problems: readonly string[];
+  /** How many LXC has created. Absent: an earlier release started it, so changes of its spec were meant for its next start. */
+  readonly interfacesAtStart?: number;
 }
 
 const STARTED = new StateFile<Started>(record({ guest: record({ spec: record({}) }), problems: list(text) }), {
@@ -32,8 +34,8 @@ export function pendingChanges(started: Container, wanted: Container): string[] 
 }
 
 function fieldsOf(guest: Container): Record<string, unknown> {
-  const { image: _image, mountPaths: _paths, networks, ...others } = guest.spec;
-  const container = { ...others, networks: networks?.map(({ limits: _limits, ...network }) => network) };
+  const { image: _image, mountPaths: _paths, networks = [], ...others } = guest.spec;
+  const container = { ...others, networks: networks.map(({ limits: _limits, ...network }) => network) };
   // Spelling out a default is no change.
   const given = Object.entries(container).filter(([, value]) => value !== false);
   return {

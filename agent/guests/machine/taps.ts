@@ -57,7 +57,7 @@ export async function plug(host: Host, taps: readonly Tap[], user: number): Prom
   }
 }
 
-export async function unplug(host: Host, taps: readonly Tap[]): Promise<void> {
+export async function unplug(host: Host, taps: readonly Pick<Tap, "device">[]): Promise<void> {
   for (const { device } of taps) {
     await host.run("ip", ["link", "delete", "dev", device], { timeoutMs: TIMEOUT_MS, exitCodes: [0, 1] });
     await removeShaper(host, device);

@@ -1903,7 +1903,9 @@ spec:
                 container:
                   title: GuestContainer
                   type: object
-                  description: A system container, run by LXC. Its root is the volume without a mountPath. A change takes effect at its next start.
+                  description: >-
+                    A system container, run by LXC. Its root is the volume without a mountPath. Interfaces are added and removed while it runs. Other
+                    changes take effect at its next start.
                   x-kubernetes-validations:
                     - rule: '!has(self.idMap) || !has(self.privileged) || !self.privileged'
                       fieldPath: .idMap
