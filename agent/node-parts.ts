@@ -316,7 +316,11 @@ function snapshotParts(shared: SharedParts, { shutdown }: HostParts) {
   });
   const parts = { ...shared, sets };
   const backups = new NodeBackups({ ...parts, restic: `${programOnHost(release)}/bin/restic` });
-  const snapshots = nodeSnapshots({ ...parts, fromBackup: (...order) => backups.fill(...order) });
+  const snapshots = nodeSnapshots({
+    ...parts,
+    fromBackup: (...order) => backups.fill(...order),
+    volumeFromBackup: (order) => backups.fillVolume(order),
+  });
   const run = async (signal: AbortSignal) => {
     // A shutdown kills restic and unmounts shares. That must not count as a failure: the next agent resumes the work.
     const whileUp = AbortSignal.any([signal, shutdown.begun]);

@@ -155,6 +155,14 @@ spec:
                   fieldPath: .volumes
                   reason: FieldValueForbidden
                   message: only a machine boots from a volume; remove bootOrder
+                - rule: >-
+                    !has(self.volumes) || !self.volumes.exists(volume, has(volume.source)) || (has(self.machine) && !has(self.volumes[0].source)) ||
+                    (has(self.container) && self.volumes.all(volume, !has(volume.source) || has(volume.mountPath)))
+                  fieldPath: .volumes
+                  reason: FieldValueForbidden
+                  message: >-
+                    a volume with a source is an additional disk of a machine, or has a mountPath in a container; put it after the first volume, give it a
+                    mountPath, or use spec.source for a new guest
                 - rule: has(self.container) || !has(self.volumes) || !self.volumes.exists(volume, has(volume.mountPath))
                   fieldPath: .volumes
                   reason: FieldValueForbidden
@@ -1225,6 +1233,9 @@ spec:
                       - rule: "!has(self.ifMissing) || self.ifMissing != 'CreateEmpty' || !self.replicate"
                         fieldPath: .ifMissing
                         message: a volume with CreateEmpty is recreated on each other node, so a copy would never be used; set replicate to false, or remove ifMissing
+                      - rule: "!has(self.source) || !(has(self.image) || has(self.bootOrder) || (has(self.ifMissing) && self.ifMissing == 'CreateEmpty'))"
+                        fieldPath: .source
+                        message: a volume with a source has no image, bootOrder or CreateEmpty; remove them, or remove the source once the guest has the volume
                       - rule: self.storageName == oldSelf.storageName
                         fieldPath: .storageName
                         reason: FieldValueForbidden
@@ -1275,6 +1286,61 @@ spec:
                         x-kubernetes-validations:
                           - rule: self.matches('^[a-zA-Z0-9][a-zA-Z0-9_+.-]*$') && !self.contains('..')
                             message: not the name of an image; write a name such as debian-13, not a path
+                      source:
+                        title: VolumeSource
+                        type: object
+                        description: >-
+                          Fills an additional volume from a backup, a snapshot or a recovery point. Until it is filled (status.volumeSources), the guest
+                          runs and moves without it. Without effect once the guest has had the volume. Cannot change. Default: none.
+                        x-kubernetes-validations:
+                          - rule: "[has(self.backup), has(self.snapshotName), has(self.recoveryPointName)].filter(given, given).size() == 1"
+                            message: give exactly one of backup, snapshotName and recoveryPointName
+                          - rule: has(self.volumeName) != has(self.recoveryPointName)
+                            fieldPath: .volumeName
+                            message: a backup or snapshot needs volumeName; a recovery point has one volume, and takes none
+                          - rule: self == oldSelf
+                            reason: FieldValueForbidden
+                            message: the source of a volume cannot change; add a volume with another name
+                        properties:
+                          backup:
+                            title: VolumeBackupSource
+                            type: object
+                            required: [storeName, id]
+                            description: A backup in a store that the guest's node reaches. No default.
+                            properties:
+                              storeName:
+                                type: string
+                                maxLength: 63
+                                description: The BackupStore.
+                                x-kubernetes-validations:
+                                  - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                    message: not the name of a BackupStore; write it as kubectl quorate backup list shows it
+                              id:
+                                type: string
+                                minLength: 8
+                                maxLength: 64
+                                description: The status.id of a Backup.
+                          snapshotName:
+                            type: string
+                            maxLength: 253
+                            description: A GuestSnapshot of any guest, which must be on this guest's node. No default.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                message: not the name of a GuestSnapshot; write it as kubectl get guestsnapshots shows it
+                          recoveryPointName:
+                            type: string
+                            maxLength: 253
+                            description: A RecoveryPoint of any guest, which must be on this guest's node. No default.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$')
+                                message: not the name of a RecoveryPoint; write it as kubectl get recoverypoints shows it
+                          volumeName:
+                            type: string
+                            maxLength: 32
+                            description: Which volume of the backup or snapshot. No default.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
+                                message: not a name for a volume; use lower-case letters, digits and inner hyphens
                       bootOrder:
                         type: integer
                         format: int32
@@ -2348,6 +2414,42 @@ spec:
                   type: string
                   maxLength: 64
                   description: The backup from which the first disks are restored. Another node completes disks on a shared storage from the same one.
+                volumeSources:
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: atomic
+                  description: The state of each volume that has a source. Written by the agent of the guest's node.
+                  items:
+                    title: VolumeSourceStatus
+                    type: object
+                    required: [name, state, nodeName]
+                    description: One volume.
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 32
+                        description: Name of the volume.
+                      state:
+                        title: GuestSourceState
+                        type: string
+                        enum: [Filling, Filled, Failed]
+                        description: The guest gets the volume only when it is Filled. A failure is retried.
+                      nodeName:
+                        type: string
+                        maxLength: 63
+                        description: The node that fills it. If the guest moves before it has the volume, its new node fills it again.
+                      reason:
+                        type: string
+                        maxLength: 63
+                        description: Why the last attempt failed, one CamelCase word.
+                      message:
+                        type: string
+                        maxLength: 1024
+                        description: The progress, or the cause of the failure and its remedy.
+                      requiredSize:
+                        type: string
+                        maxLength: 24
+                        description: The size that the volume needs, if it is too small for its source.
                 reservedRun:
                   type: integer
                   format: int64
@@ -2483,7 +2585,7 @@ spec:
                   x-kubernetes-list-map-keys: [type]
                   description: >-
                     Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change
-                    waits for the next start), VmidUnique (False while another
+                    waits for the next start), VolumesFilled (no volume waits for its source), VmidUnique (False while another
                     Guest has its vmid too; of those only the oldest is started).
                   items:
                     title: Condition

@@ -120,14 +120,18 @@ export { FAST_FAILOVER } from "./rules/fast-failover.ts";
 export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequest } from "./rules/fence-request.ts";
 export {
   awaitsImport,
+  awaitsSource,
   hadDisks,
   isNewestOn,
+  isNewVolume,
   newVolumes,
   nodeOfDisk,
   stateVolumes,
   uidsOf,
+  unfilledVolumes,
   unusedVolumes,
   volumesOf,
+  withoutSources,
 } from "./rules/guest-disks.ts";
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";
 export { isHalted } from "./rules/halted.ts";

@@ -3109,6 +3109,11 @@ export interface GuestVolume {
    */
   image?: string;
   /**
+   * Fills an additional volume from a backup, a snapshot or a recovery point. Until it is filled (status.volumeSources),
+   * the guest runs and moves without it. Without effect once the guest has had the volume. Cannot change. Default: none.
+   */
+  source?: VolumeSource;
+  /**
    * Place in the order in which a machine tries its volumes to boot from, the lowest first. If one volume has it, those
    * without it are not tried. Default: if no volume has it, the first one of the list is tried. A change takes effect at
    * the next start.
@@ -3137,6 +3142,43 @@ export interface GuestVolume {
    * starts with an empty disk, which suits swap and caches with replicate: false. Default Fail.
    */
   ifMissing?: IfVolumeMissing;
+}
+
+/**
+ * Fills an additional volume from a backup, a snapshot or a recovery point. Until it is filled (status.volumeSources),
+ * the guest runs and moves without it. Without effect once the guest has had the volume. Cannot change. Default: none.
+ */
+export interface VolumeSource {
+  /**
+   * A backup in a store that the guest's node reaches. No default.
+   */
+  backup?: VolumeBackupSource;
+  /**
+   * A GuestSnapshot of any guest, which must be on this guest's node. No default.
+   */
+  snapshotName?: string;
+  /**
+   * A RecoveryPoint of any guest, which must be on this guest's node. No default.
+   */
+  recoveryPointName?: string;
+  /**
+   * Which volume of the backup or snapshot. No default.
+   */
+  volumeName?: string;
+}
+
+/**
+ * A backup in a store that the guest's node reaches. No default.
+ */
+export interface VolumeBackupSource {
+  /**
+   * The BackupStore.
+   */
+  storeName: string;
+  /**
+   * The status.id of a Backup.
+   */
+  id: string;
 }
 
 /**
@@ -3686,6 +3728,10 @@ export interface GuestStatus {
    */
   sourceBackupId?: string;
   /**
+   * The state of each volume that has a source. Written by the agent of the guest's node.
+   */
+  volumeSources?: VolumeSourceStatus[];
+  /**
    * The run number that the last live migration set aside for its target, which begins that run without the API server.
    */
   reservedRun?: number;
@@ -3722,7 +3768,8 @@ export interface GuestStatus {
   hardware?: GuestHardware;
   /**
    * Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change waits for
-   * the next start), VmidUnique (False while another Guest has its vmid too; of those only the oldest is started).
+   * the next start), VolumesFilled (no volume waits for its source), VmidUnique (False while another Guest has its vmid
+   * too; of those only the oldest is started).
    */
   conditions?: Condition[];
 }
@@ -3969,6 +4016,36 @@ export interface GuestSourceStatus {
  */
 export type GuestSourceState = "Filling" | "Filled" | "Failed";
 export const GuestSourceState = ["Filling", "Filled", "Failed"] as const;
+
+/**
+ * One volume.
+ */
+export interface VolumeSourceStatus {
+  /**
+   * Name of the volume.
+   */
+  name: string;
+  /**
+   * The guest gets the volume only when it is Filled. A failure is retried.
+   */
+  state: GuestSourceState;
+  /**
+   * The node that fills it. If the guest moves before it has the volume, its new node fills it again.
+   */
+  nodeName: string;
+  /**
+   * Why the last attempt failed, one CamelCase word.
+   */
+  reason?: string;
+  /**
+   * The progress, or the cause of the failure and its remedy.
+   */
+  message?: string;
+  /**
+   * The size that the volume needs, if it is too small for its source.
+   */
+  requiredSize?: string;
+}
 
 /**
  * The operation that holds the guest's lock on its node. A run of a job or mirror is shown only while a snapshot,

@@ -9,6 +9,7 @@ import {
   hasEnded,
   RESTORES,
   stableUid,
+  unfilledVolumes,
 } from "../../crds/index.ts";
 import { execute, remove, rfc3339 } from "../../kube/index.ts";
 import { patchStatus } from "../runtime/index.ts";
@@ -124,6 +125,13 @@ export async function isInUse({ client, namespace }: BackupParts, store: BackupS
         each.spec.source?.backup?.storeName === store.metadata.name &&
         each.status?.source?.state === "Filling" &&
         !hadDisks(each),
+    ) ||
+    guests.items.some((each) =>
+      unfilledVolumes(each).some(
+        ({ name, source }) =>
+          source?.backup?.storeName === store.metadata.name &&
+          each.status?.volumeSources?.find((fill) => fill.name === name)?.state === "Filling",
+      ),
     )
   );
 }

@@ -19,11 +19,17 @@ import {
 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { KeyedMutex, patchStatus, watchOf } from "../runtime/index.ts";
-import type { BackupChoice } from "../snapshots/index.ts";
+import type { BackupChoice, VolumeOrder } from "../snapshots/index.ts";
 import { closeLeftSnapshots, releaseSnapshots, takeSnapshot, upload } from "./backup-work.ts";
 import { type BackupParts, phaseOf, STATE } from "./parts.ts";
 import { removeLeftAccess } from "./repository.ts";
-import { fillFromBackup, readDefinition, removeLeftDownloads, restoreInPlace } from "./restore-work.ts";
+import {
+  fillFromBackup,
+  fillVolumeFromBackup,
+  readDefinition,
+  removeLeftDownloads,
+  restoreInPlace,
+} from "./restore-work.ts";
 import { serveStore } from "./store-work.ts";
 
 interface Task {
@@ -87,6 +93,11 @@ export class NodeBackups {
   async fill(guest: Guest, signal: AbortSignal, choice: BackupChoice): ReturnType<typeof fillFromBackup> {
     await this.#prepare();
     return fillFromBackup(this.#parts, guest, signal, choice);
+  }
+
+  async fillVolume(order: VolumeOrder): Promise<void> {
+    await this.#prepare();
+    return fillVolumeFromBackup(this.#parts, order);
   }
 
   /** Removes what a killed agent has left, and begins to watch. */

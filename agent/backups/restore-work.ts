@@ -17,7 +17,7 @@ import { classify, QuorateError } from "../../lib/errors.ts";
 import { type GuestDefinition, guestDefinition, vmidOf } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { list, record, StateFile, text } from "../runtime/index.ts";
-import { type BackupChoice, journalFile, readJournal, writeJournal } from "../snapshots/index.ts";
+import { type BackupChoice, journalFile, readJournal, type VolumeOrder, writeJournal } from "../snapshots/index.ts";
 import { compactTime, openScratch, removeScratch, requireOwners, type StorageDriver } from "../storage/index.ts";
 import { hasOwnDisks, isSameRun, requireOwnDisks } from "./backup-work.ts";
 import { isForeign } from "./catalog.ts";
@@ -70,6 +70,21 @@ export async function fillFromBackup(parts: BackupParts, guest: Guest, signal: A
     await choice.record(id);
     for (const { ref, storage, image, sizeBytes } of disks)
       await storage.ensureVolume(ref, { sizeBytes, image, guest: uid, fileSystem: ref.fileSystem });
+  });
+}
+
+/** The disk of one volume with `source.backup`. */
+export async function fillVolumeFromBackup(parts: BackupParts, fill: VolumeOrder): Promise<void> {
+  const { guest, ref, source, signal } = fill;
+  if (source.backup === undefined) throw new TypeError("the source is no backup");
+  await withDisks(parts, { guest, source: source.backup, restore: undefined, signal, fill }, async (disks) => {
+    for (const { storage, image, sizeBytes } of disks)
+      await storage.ensureVolume(ref, {
+        sizeBytes,
+        image,
+        guest: guest.metadata.uid ?? "",
+        fileSystem: ref.fileSystem,
+      });
   });
 }
 
@@ -195,15 +210,16 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
   await run("sync", "--file-system", "--", path);
 }
 
-/** Downloads the guest's volumes that the backup has. */
+/** Downloads the guest's volumes that the backup has, or the one of `fill`. */
 async function withDisks(
   parts: BackupParts,
-  order: { guest: Guest; source: Source; restore: Restore | undefined; signal: AbortSignal },
+  order: { guest: Guest; source: Source; restore: Restore | undefined; signal: AbortSignal; fill?: VolumeOrder },
   work: (disks: readonly Downloaded[], backupId: string) => Promise<void>,
 ): Promise<{ dataTime: string; filled: string[] }> {
   const { host, namespace } = parts;
-  const { guest, source, restore, signal } = order;
-  const { vmid, volumes } = guestDefinition(guest, namespace);
+  const { guest, source, restore, signal, fill } = order;
+  const vmid = vmidOf(guest);
+  const volumes = fill === undefined ? guestDefinition(guest, namespace).volumes : [fill.ref];
   const configs = (parts.caches.cluster()?.spec.storages ?? []).filter(
     ({ name }) => parts.storages.of(name) !== undefined && volumes.some(({ storage }) => storage === name),
   );
@@ -214,13 +230,14 @@ async function withDisks(
     const { disks, id, timeMs } = await withStore(parts, source.storeName, signal, async (repository) => {
       const backup = await repository.open(wantedBackup(parts, guest, source));
       const { volumes: stored, fileSystems } = backup.index;
+      fill?.check(fileSystems ?? stored, fileSystems !== undefined);
       if ((fileSystems === undefined) !== (guest.spec.container === undefined))
         throw new QuorateError(
           "NotSupported",
           `the backup is of a ${fileSystems === undefined ? "machine" : "container"}, and Guest "${guest.metadata.name}" is not one; restore it as a new guest`,
         );
       const found = (fileSystems ?? stored).flatMap(({ name, sizeBytes }) => {
-        const ref = volumes.find(({ volume }) => volume === name);
+        const ref = volumes.find(({ volume }) => (fill?.source.volumeName ?? volume) === name);
         if (ref === undefined) return [];
         const [storage, scratch] = [parts.storages.of(ref.storage), folders.get(ref.storage)];
         if (storage === undefined || scratch === undefined)
@@ -245,7 +262,7 @@ async function withDisks(
         );
       for (const { path, sizeBytes } of fileSystems === undefined ? found : [])
         await host.run("truncate", ["-s", String(sizeBytes), "--", path], { timeoutMs: TIMEOUT_MS });
-      await repository.load(backup, found, restore && progressOf(parts, RESTORES, restore));
+      await repository.load(backup, found, restore ? progressOf(parts, RESTORES, restore) : fill?.onProgress);
       for (const { ref, path } of found)
         if (ref.fileSystem !== undefined) await requireOwners(host, path, ref.fileSystem);
       return { disks: found, id: backup.id, timeMs: backup.timeMs };

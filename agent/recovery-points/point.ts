@@ -32,6 +32,8 @@ export interface Point extends Found {
   readonly isOfStandby: boolean;
   /** The minimum retention of its guest's ClusterPeer has not passed. */
   readonly isRetained?: boolean;
+  /** The Guest with a volume that waits to be filled from it. */
+  readonly readerName?: string | undefined;
 }
 
 /** What came of `spec.state`. */
@@ -82,9 +84,11 @@ export function exemption({
   hasVolume,
   isOfStandby,
   isRetained,
+  readerName,
 }: Point): Pick<Finding, "reason" | "message"> | undefined {
   if (isPinned) return { reason: "Pinned", message: "spec.expiry was set to Never" };
   if (spec.state !== "Kept") return { reason: "InUse", message: `spec.state is ${spec.state}` };
+  if (readerName !== undefined) return { reason: "InUse", message: `it is the source of a volume of ${readerName}` };
   if (guest === undefined && !isOfStandby)
     return { reason: "GuestGone", message: "its Guest is gone, and these may be its last data" };
   if (isRetained) return { reason: "Retained", message: "accept.minimumRetention of its ClusterPeer keeps it" };

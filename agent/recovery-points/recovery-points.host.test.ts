@@ -177,6 +177,18 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     guests = gone;
   });
 
+  it("it is neither expired nor discarded while a volume waits to be filled from it", async () => {
+    const source = { recoveryPointName: (await first()).metadata.name };
+    const volumes = [{ name: "root" }, { name: "old", source }];
+    guests.push({ metadata: { name: "rescue" }, spec: { volumes }, status: { nodeName: "n1" } });
+    for (const hours of [1000, 1000]) await pass(hours);
+    assert.equal(await reason("Expiring"), "InUse");
+    await wish({ state: "Discarded" });
+    assert.equal(await reason("Ready"), "Locked");
+    await wish({ state: "Kept" });
+    guests.pop();
+  });
+
   it("it expires a whole day after the warning, whatever the time of day does", async () => {
     told.length = 0;
     await pass(1);

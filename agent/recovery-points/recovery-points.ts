@@ -6,6 +6,7 @@ import {
   RECOVERY_POINTS,
   type RecoveryPoint,
   type RecoveryPointLimits,
+  unfilledVolumes,
 } from "../../crds/index.ts";
 import { type EventInput, type EventRecorder, execute, gauge, remove, type WatchCache } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
@@ -88,6 +89,7 @@ export class RecoveryPoints {
     const what = JSON.stringify([
       wishes,
       asked,
+      [...this.#readers()],
       spec.storages,
       spec.recoveryPoints,
       news(),
@@ -160,7 +162,8 @@ export class RecoveryPoints {
       const isOfStandby = this.#options.standbys?.().includes(branch.guest ?? "") === true;
       const retainedMs = this.#options.retainedMs?.(branch.volume.vmid) ?? 0;
       const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < branch.keptAt + retainedMs;
-      points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained });
+      const readerName = this.#readers().get(object.metadata.name);
+      points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
     }
     return points;
   }
@@ -200,7 +203,7 @@ export class RecoveryPoints {
     const { state, location } = object.spec;
     if (state === "Promoted") return this.#promoteOnce(point, end, signal);
     if (state === "Kept") {
-      await storage.branches.close(branch.name);
+      if (!this.#readers().has(object.metadata.name)) await storage.branches.close(branch.name);
       return { ready: { status: "True", reason: state, message: `it is kept on ${location.node}` } };
     }
     const open = await storage.branches.open(branch.name);
@@ -246,6 +249,12 @@ export class RecoveryPoints {
         "this object comes from a backup; delete it, and discard the one that its agent makes",
       );
     await this.#requireUnchanged(point);
+    const reader = this.#readers().get(object.metadata.name);
+    if (reader !== undefined)
+      throw new QuorateError(
+        "Locked",
+        `it is discarded once the volume of ${reader} that names it is filled or removed`,
+      );
     await storage.branches.destroy(branch.name);
     const why = object.spec.state === "Discarded" ? "as requested" : "because it has expired";
     this.#tell(point, "Normal", "RecoveryPointDiscarded", `${branch.name} is destroyed, ${why}`);
@@ -269,6 +278,16 @@ export class RecoveryPoints {
   #tell({ object }: Point, type: EventInput["type"], reason: string, note: string): void {
     this.#options.log.info({ recoveryPoint: object.metadata.name, reason }, note);
     this.#options.events.event({ regarding: object, type, reason, action: "Keep", note });
+  }
+
+  /** By the name of a point, a guest of this node with a volume that waits to be filled from it. */
+  #readers(): Map<string, string> {
+    const { caches, node } = this.#options;
+    const readers = new Map<string, string>();
+    for (const guest of caches.guests().filter(({ status }) => status?.nodeName === node))
+      for (const { source } of unfilledVolumes(guest))
+        if (source?.recoveryPointName !== undefined) readers.set(source.recoveryPointName, guest.metadata.name);
+    return readers;
   }
 
   #here(objects: readonly RecoveryPoint[]): RecoveryPoint[] {

@@ -6,3 +6,4 @@ export { deletedSets } from "./records.ts";
 export { journalFile, readJournal, requireNoRestore, writeJournal } from "./restore-journal.ts";
 export { ConsistentSets } from "./sets.ts";
 export type { BackupChoice } from "./sources.ts";
+export type { VolumeOrder } from "./volume-fill.ts";

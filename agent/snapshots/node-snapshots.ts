@@ -1,13 +1,15 @@
 import { GuestSnapshots } from "./guest-snapshots.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { GuestSources, type GuestSourcesOptions } from "./sources.ts";
+import { VolumeSources, type VolumeSourcesOptions } from "./volume-sources.ts";
 
 /** The snapshots of one node, and the disks that it makes from them. */
-export function nodeSnapshots(options: SnapshotParts & GuestSourcesOptions) {
+export function nodeSnapshots(options: SnapshotParts & GuestSourcesOptions & VolumeSourcesOptions) {
   const sources = new GuestSources(options);
+  const volumes = new VolumeSources(options);
   const snapshots = new GuestSnapshots(options);
   const run = async (signal: AbortSignal, ofSources = signal) => {
-    await Promise.all([snapshots.run(signal), sources.run(ofSources)]);
+    await Promise.all([snapshots.run(signal), sources.run(ofSources), volumes.run(ofSources)]);
   };
   return { sources, run };
 }

@@ -18,6 +18,7 @@ import { stampOfRun } from "../storage/index.ts";
 import { anyStorage } from "../storage/testing/under-test.ts";
 import { ConsistentSets } from "./index.ts";
 import { readJournal } from "./restore-journal.ts";
+import { fillVolume } from "./volume-fill.ts";
 
 const MIB = 1024 * 1024;
 const [root, data] = [volumeRef("root"), volumeRef("data")];
@@ -136,6 +137,27 @@ describe("the sets of a user", anyStorage, () => {
     assert.deepEqual(await sums(n1), set(0).sums);
     await setsOn(n2).restore({ ...journal, set: set(1).name, keptAt: journal.keptAt + 60_000 }, signal);
     assert.deepEqual(await sums(n2), set(1).sums);
+  });
+
+  it("fill a volume of another guest from a copy, and so does a recovery point", async () => {
+    const [branch = assert.fail()] = (await lab.n2.storage.branches?.list()) ?? [];
+    const object = {
+      spec: { location: { node: "n2", storage: data.storage, branch: branch.name } },
+      status: { snapshotName: set(2).name, volumes: [{ name: "data", storageName: data.storage }] },
+    };
+    for (const [node, source, sum] of [
+      [lab.n1, { snapshotName: "third", volumeName: "data" }, set(2).sums[1]],
+      [lab.n2, { recoveryPointName: "kept" }, set(2).sums[branch.volume.volume === "root" ? 0 : 1]],
+    ] as const) {
+      const parts = {
+        ...{ node: node.name, host: node.machine.host, sets: setsOn(node) },
+        ...{ client: { get: async () => object }, storages: { of: () => node.storage } },
+      };
+      const ref = { ...volumeRef("restored", 300), sizeBytes: 8 * MIB };
+      const order = { guest: { metadata: { uid: "u300" } }, ref, source, signal, check: () => {} };
+      await fillVolume(parts, order, async () => {});
+      assert.equal(await checksum(node, ref), sum);
+    }
   });
 
   it("stay on the copy when the guest's own disks lack them, unlike those of backups", async () => {

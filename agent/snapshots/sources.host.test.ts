@@ -1,11 +1,12 @@
-/** Guests with `spec.source.backup`, on btrfs and on a shared directory. The test makes the volumes in place of a download. */
+/** Guests and volumes with a backup as their source, on btrfs and on a shared directory. The test makes the volumes in place of a download. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { DRILL_LABEL, GUESTS } from "../../crds/index.ts";
+import { DRILL_LABEL, GUESTS, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { DISK_BYTES, Site } from "../backups/testing/site.ts";
 import { btrfsMissing, until } from "../storage/testing/index.ts";
 import { GuestSources } from "./sources.ts";
+import { VolumeSources } from "./volume-sources.ts";
 
 const names = ["data", "root", "tpm-state", "uefi-vars"];
 
@@ -13,7 +14,10 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
   const listeners = new Set<() => void>();
   const end = new AbortController();
   let site: Site;
-  let running: Promise<void>;
+  let running: Promise<unknown>;
+  /** The volumes whose download has begun, and what happens after their disk is created. */
+  const downloads: string[] = [];
+  let afterDisk = async (_signal: AbortSignal) => {};
   let betweenDisks = async () => {};
   let newest = "0123abcd";
   /** The backup from which each attempt filled the disks. */
@@ -48,7 +52,18 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
       listeners.add(listener);
       return () => listeners.delete(listener);
     };
-    running = new GuestSources({
+    const ofVolumes = new VolumeSources({
+      ...site.parts,
+      caches: { ...site.parts.caches, subscribe },
+      volumeFromBackup: async ({ guest, ref, signal }) => {
+        downloads.push(`${guest.metadata.name}/${ref.volume}`);
+        await site.parts.storages
+          .of(ref.storage)
+          .ensureVolume(ref, { sizeBytes: DISK_BYTES, guest: guest.metadata.uid });
+        await afterDisk(signal);
+      },
+    }).run(end.signal);
+    const ofGuests = new GuestSources({
       ...site.parts,
       caches: { ...site.parts.caches, subscribe },
       guests: {
@@ -67,6 +82,7 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
         return { dataTime: "2026-01-01T02:00:00Z", filled: names };
       },
     }).run(end.signal);
+    running = Promise.all([ofVolumes, ofGuests]);
   });
   after(async () => {
     end.abort();
@@ -156,4 +172,88 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
       await untilNoRecord(uid);
       assert.deepEqual(await disks("nas", 204 + i), ["data"]);
     });
+
+  describe("for a volume of an existing guest", () => {
+    const root = { name: "root", storageName: "tank", size: "4Mi" };
+    const source = { backup: { storeName: "vault", id: "0123abcd" }, volumeName: "root" };
+    const fillOf = (name: string) => site.get(GUESTS, name).status.volumeSources?.[0];
+    const untilState = (name: string, state: string) => until(state, () => fillOf(name)?.state === state);
+    const untilForgotten = (uid: string) =>
+      until("its record to go", async () => !(await site.sh("ls /var/lib/quorate/volume-sources")).includes(uid));
+    const attached = [root, { name: "old" }];
+    const change = (name: string, status: object) => site.setStatus(GUESTS, name, status).then(notify);
+
+    async function attach(name: string, vmid: number, storageName = "tank", prepare = async (_uid) => {}) {
+      const volumes = [root, { ...root, name: "old", storageName, source }];
+      const spec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" }, volumes };
+      const { uid } = (await site.create(GUESTS, name, { spec })).metadata;
+      await prepare(uid);
+      await change(name, { nodeName: "n1", vmid, volumes: [root] });
+      return uid;
+    }
+
+    it("are created once, and never again after the guest has had them", async () => {
+      const uid = await attach("once", 300);
+      await untilState("once", "Filled");
+      await change("once", { volumes: attached });
+      await untilForgotten(uid);
+      assert.deepEqual(await disks("tank", 300), ["old"]);
+      // As on the node of a failover that has no copy.
+      await site.parts.storages.of("tank").destroy({ vmid: 300, volume: "old" });
+      await change("once", { volumeSources: [{ name: "old", state: "Filling", nodeName: "n2" }] });
+      await until("the report", () => fillOf("once") === undefined);
+      assert.deepEqual([await disks("tank", 300), downloads], [[], ["once/old"]]);
+    });
+
+    it("never replace a disk that a restored status does not know", async () => {
+      await attach("used", 301, "tank", (guest) =>
+        site.parts.storages.of("tank").ensureVolume({ vmid: 301, volume: "old" }, { sizeBytes: DISK_BYTES, guest }),
+      );
+      await untilState("used", "Failed");
+      assert.deepEqual(
+        [site.condition("VolumesFilled", GUESTS, "used"), await disks("tank", 301)],
+        ["False/NameTaken", ["old"]],
+      );
+    });
+
+    it("are removed after a failure, which leaves the guest its other volumes and is retried", async () => {
+      afterDisk = () => Promise.reject(new QuorateError("NoSpace", "the storage is full"));
+      await attach("full", 302);
+      await untilState("full", "Failed");
+      assert.deepEqual(volumesOf(site.get(GUESTS, "full")), [root]);
+      await until("its disk to go", async () => (await disks("tank", 302)).length === 0);
+      afterDisk = async () => {};
+      await untilState("full", "Filled");
+    });
+
+    it("do not delay a start, and are created again after it", async () => {
+      const hasBegun = Promise.withResolvers();
+      const hasStarted = Promise.withResolvers();
+      afterDisk = async (signal) => {
+        afterDisk = async () => {};
+        hasBegun.resolve();
+        await hasStarted.promise;
+        signal.throwIfAborted();
+      };
+      await attach("starting", 303);
+      await hasBegun.promise;
+      (await site.parts.locks.acquire("starting", { operation: "Start" })).release();
+      hasStarted.resolve();
+      await untilState("starting", "Filled");
+      assert.equal(downloads.filter((name) => name === "starting/old").length, 2);
+    });
+
+    for (const [vmid, storage, left] of [
+      [304, "tank", []],
+      [305, "nas", ["old"]],
+    ] as const)
+      it(`that the guest has left behind on ${storage} ${left.length > 0 ? "stay" : "make way for the copy"}`, async () => {
+        const uid = await attach(`left-${storage}`, vmid, storage);
+        await untilState(`left-${storage}`, "Filled");
+        const volumeSources = [{ name: "old", state: "Filled", nodeName: "n2" }];
+        await change(`left-${storage}`, { nodeName: "n2", volumeSources, volumes: attached });
+        await untilForgotten(uid);
+        assert.deepEqual(await disks(storage, vmid), left);
+      });
+  });
 });

@@ -21,7 +21,7 @@ import { vmidOfSet } from "./records.ts";
 import { journalFile, requireNoRestore } from "./restore-journal.ts";
 
 /** The block size of a zvol, to which its size is rounded up. */
-const ZVOL_BLOCK_BYTES = 16_384;
+export const ZVOL_BLOCK_BYTES = 16_384;
 
 /** Keeps all disks of a guest to one backup. */
 export interface BackupChoice {
@@ -318,13 +318,13 @@ export class GuestSources {
 }
 
 /** An imported machine may have no volume, and boot from a CD. */
-function lacksDisks(guest: Guest): boolean {
+export function lacksDisks(guest: Guest): boolean {
   const { source, volumes = [] } = guest.spec;
   return source !== undefined && !hadDisks(guest) && (source.importedFrom === undefined || volumes.length > 0);
 }
 
 /** A Directory storage reports the owner of a volume only in its list. */
-async function ownerOf(storage: StorageDriver, ref: VolumeRef): Promise<string | undefined> {
+export async function ownerOf(storage: StorageDriver, ref: VolumeRef): Promise<string | undefined> {
   if (storage.replication !== undefined) return (await storage.inspect([ref]))[0]?.guest;
   return (await storage.list()).find(({ id }) => id.vmid === ref.vmid && id.volume === ref.volume)?.guest;
 }

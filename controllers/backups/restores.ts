@@ -18,6 +18,7 @@ import {
   reachesStore,
   stableUid,
   withoutReferences,
+  withoutSources,
 } from "../../crds/index.ts";
 import { create, patch } from "../../kube/index.ts";
 import { ifRefused, inOrder, type Work } from "../runtime/index.ts";
@@ -174,7 +175,10 @@ function newGuest(world: World, restore: Restore, backup: Backup, node: string |
     ...rest,
     onBoot: false,
     source,
-    volumes: volumes.map((volume) => ({ ...volume, storageName: restore.spec.storageName ?? volume.storageName })),
+    volumes: withoutSources(volumes).map((volume) => ({
+      ...volume,
+      storageName: restore.spec.storageName ?? volume.storageName,
+    })),
     ...(machine !== undefined && { machine: withoutReferences(machine) }),
     ...(container !== undefined && { container: withoutImage(container) }),
     // Overrides are in the fields already, and would undo what is changed here.

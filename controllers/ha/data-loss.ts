@@ -48,7 +48,7 @@ export function dataOf(
   const found = dataByNode(guest, nodes, { ...sources, jobs });
   const isShared = ({ storageName }: GuestVolume) =>
     sources.cluster.spec.storages?.some(({ name, shared }) => name === storageName && shared) === true;
-  if (guest.spec.volumes?.every(isShared) === true && [...found.values()].every(({ is }) => is === "Newest")) return {};
+  if (volumesOf(guest).every(isShared) && [...found.values()].every(({ is }) => is === "Newest")) return {};
   const wroteUntil = haltedAt(guest, sources.inventories);
   const known = { data: Object.fromEntries(found), ...(wroteUntil !== undefined && { wroteUntil }) };
   const { maxDataAgeSeconds } = spec;
@@ -116,7 +116,7 @@ export function updatedNodes(jobs: readonly ReplicationJob[]): string[] {
 function haltedAt(guest: Guest, inventories: DataSources["inventories"]): number | undefined {
   const { storages = [] } =
     inventories.find(({ metadata }) => metadata.name === guest.status?.lastNodeName)?.status ?? {};
-  const used = (guest.spec.volumes ?? []).map(({ storageName }) => storages.find(({ name }) => name === storageName));
+  const used = volumesOf(guest).map(({ storageName }) => storages.find(({ name }) => name === storageName));
   if (used.every((storage) => storage?.failureTime === undefined)) return undefined;
   const ready = findCondition(guest, "Ready");
   const since = Date.parse(ready?.lastTransitionTime ?? "");

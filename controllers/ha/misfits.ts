@@ -1,5 +1,5 @@
 /** Guests that no node can run as they are defined. Pure. */
-import { byAge, bytesOf, type Guest, networksOf, whyNotAllowed } from "../../crds/index.ts";
+import { awaitsSource, byAge, bytesOf, type Guest, networksOf, volumesOf, whyNotAllowed } from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import type { ClusterObjects } from "./objects.ts";
 
@@ -30,9 +30,10 @@ function claimsOf(guest: Guest): string[] {
   return unit === undefined ? hardwareAddresses(guest) : [unit, ...hardwareAddresses(guest)];
 }
 
-function storageMissing({ metadata: { name }, spec, status }: Guest, { cluster }: ClusterObjects): Misfit | undefined {
-  const owner = status?.nodeName;
-  for (const volume of spec.volumes ?? []) {
+function storageMissing(guest: Guest, { cluster }: ClusterObjects): Misfit | undefined {
+  const [{ name }, owner] = [guest.metadata, guest.status?.nodeName];
+  for (const volume of guest.spec.volumes ?? []) {
+    if (awaitsSource(guest, volume)) continue;
     const place = `Guest "${name}", volume "${volume.name}"`;
     const storages = cluster.spec.storages ?? [];
     const storage = storages.find((each) => each.name === volume.storageName);
@@ -49,12 +50,13 @@ function storageMissing({ metadata: { name }, spec, status }: Guest, { cluster }
   return undefined;
 }
 
-function unfitContainer({ metadata: { name }, spec }: Guest, { cluster }: ClusterObjects): Misfit | undefined {
+function unfitContainer(guest: Guest, { cluster }: ClusterObjects): Misfit | undefined {
+  const [{ name }, { spec }] = [guest.metadata, guest];
   if (spec.container === undefined) return undefined;
   const forbidden = whyNotAllowed(name, spec.container, cluster.spec.containers);
   if (forbidden !== undefined) return { reason: "NotAllowed", message: forbidden };
   const folders = (cluster.spec.storages ?? []).filter(({ type }) => type === "Directory");
-  const volume = spec.volumes?.find(({ storageName }) => folders.some((storage) => storage.name === storageName));
+  const volume = volumesOf(guest).find(({ storageName }) => folders.some((storage) => storage.name === storageName));
   const message = `Guest "${name}", volume "${volume?.name}": a container needs a storage of type ZFS or Btrfs; recreate the guest with one`;
   return volume && { reason: "NotSupported", message };
 }

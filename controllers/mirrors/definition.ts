@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
+  awaitsSource,
   backedUpVolumes,
   bytesOf,
   type ClusterPeer,
@@ -82,10 +83,12 @@ export function describe(
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
+  // The peer would create an empty disk for it.
+  const volumes = spec.volumes?.filter((volume) => !awaitsSource(guest, volume));
   const definition = {
     labels: metadata.labels,
     // A hardware address that is not in the spec depends on the namespace and the vmid.
-    spec: withNetworks(portable(spec), (network) => ({
+    spec: withNetworks(portable({ ...spec, ...(volumes && { volumes }) }), (network) => ({
       macAddress: network.macAddress ?? macAddressFor(`${namespace}.${name}`, status.vmid ?? 0, network.name, sha256),
     })),
     volumes: volumesToSend(guest),

@@ -6,7 +6,7 @@ import { type CrdManifest, type Schema, schemaOf } from "../manifests.ts";
 import { TEMPLATE_FIELDS } from "../rules/templates.ts";
 
 const BLOCK = /^( *)# Made of GuestSpec by template-schemas.ts: make generate\n(?:.*\n)*? *# End\n/m;
-const OF_NONE = ["machine.driver", "machine.xml", "machine.nodeNames"];
+const OF_NONE = ["machine.driver", "machine.xml", "machine.nodeNames", "volumes[].source"];
 /** No two guests may share these. */
 const OF_ONE_GUEST = [
   "machine.uuid",

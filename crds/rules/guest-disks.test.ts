@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Guest } from "../types.ts";
-import { hadDisks, newVolumes, nodeOfDisk } from "./guest-disks.ts";
+import { hadDisks, newVolumes, nodeOfDisk, volumesOf } from "./guest-disks.ts";
 
 interface Told {
   /** Of the spec. */
@@ -50,5 +50,24 @@ describe("the newest data of a volume", () => {
       ["n2", "n1", "n2"],
     );
     assert.equal(nodeOfDisk(guest({}), "root"), undefined);
+  });
+});
+
+describe("a volume with a source", () => {
+  const filled = { name: "old", state: "Filled", nodeName: "n1" };
+  const isGiven = (status: object) => {
+    const spec = { volumes: [{ name: "root" }, { name: "old", source: { snapshotName: "daily" } }] };
+    const of = { metadata: {}, spec, status: { nodeName: "n1", volumes: [{ name: "root" }], ...status } };
+    return volumesOf(of as Guest).length === 2;
+  };
+
+  it("is no volume of its guest before it is filled on the guest's node", () => {
+    for (const volumeSources of [[], [{ ...filled, state: "Failed" }], [{ ...filled, nodeName: "n2" }]])
+      assert.equal(isGiven({ volumeSources }), false);
+    assert.equal(isGiven({ volumeSources: [filled] }), true);
+  });
+
+  it("is a volume like any other once the guest has had it", () => {
+    assert.equal(isGiven({ nodeName: "n2", volumeSources: [filled], volumes: [{ name: "old" }] }), true);
   });
 });

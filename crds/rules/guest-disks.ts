@@ -12,8 +12,14 @@ export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: stri
   };
 }
 
-/** All volumes of the guest: those of its spec, then its `stateVolumes`. These stay on the storage where they were made. */
-export function volumesOf({ spec: { volumes = [], machine }, status }: Guest): readonly GuestVolume[] {
+/**
+ * All volumes of the guest: those of its spec, then its `stateVolumes`. These stay on the storage where they were made. A volume that waits for
+ * its source is left out, so it never gets an empty disk, and blocks no start or failover.
+ */
+export function volumesOf(guest: Guest): readonly GuestVolume[] {
+  const { spec, status } = guest;
+  const { machine, volumes: all = [] } = spec;
+  const volumes = all.some(({ source }) => source) ? all.filter((volume) => !awaitsSource(guest, volume)) : all;
   const [first] = volumes;
   const names = Object.values(stateVolumes(machine));
   if (first === undefined || names.length === 0) return volumes;
@@ -48,11 +54,31 @@ export function awaitsImport(guest: Guest): boolean {
  * A person who knows it can write the names of the others into the annotation.
  */
 export function newVolumes(guest: Guest): ReadonlySet<string> {
-  const names = volumesOf(guest).map(({ name }) => name);
-  if (!hadDisks(guest)) return new Set(names);
+  return new Set(volumesOf(guest).flatMap(({ name }) => (isNewVolume(guest, name) ? name : [])));
+}
+
+/** See `newVolumes`. */
+export function isNewVolume(guest: Guest, volume: string): boolean {
+  if (!hadDisks(guest)) return true;
   const known = guest.status?.volumes ?? [];
   const had = known.length > 0 ? known.map(({ name }) => name) : namedByPerson(guest);
-  return new Set(had === undefined ? [] : names.filter((name) => !had.includes(name)));
+  return had?.includes(volume) === false;
+}
+
+/** Whether the volume has yet to be filled from its `source` on the guest's node. One that the guest has had is never filled again. */
+export function awaitsSource(guest: Guest, { name, source }: GuestVolume): boolean {
+  if (source === undefined || !isNewVolume(guest, name)) return false;
+  const fill = guest.status?.volumeSources?.find((each) => each.name === name);
+  return fill?.state !== "Filled" || fill.nodeName !== guest.status?.nodeName;
+}
+
+export function unfilledVolumes(guest: Guest): GuestVolume[] {
+  return (guest.spec.volumes ?? []).filter((volume) => awaitsSource(guest, volume));
+}
+
+/** For another guest, which gets these volumes from its `spec.source`. */
+export function withoutSources(volumes: readonly GuestVolume[]): GuestVolume[] {
+  return volumes.map(({ source: _, ...volume }) => volume);
 }
 
 /** The names of the volumes that have a disk, but were not given to the guest yet. No start depends on them. */

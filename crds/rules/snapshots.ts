@@ -2,6 +2,7 @@
 
 import type { GuestHardware, GuestMachine, GuestSnapshot, GuestSource, GuestSpec } from "../types.ts";
 import { cloneOfContainer } from "./containers.ts";
+import { withoutSources } from "./guest-disks.ts";
 
 /** Annotation of a GuestSnapshot that an agent recreated: the name of the snapshot on the storages. No new snapshot is taken for such an object. */
 export const FOUND_ANNOTATION = "quorate.dev/found";
@@ -34,7 +35,8 @@ export function cloneSpec(spec: GuestSpec, source: GuestSource): GuestSpec | und
     ...rest
   } = spec;
   const probe = readinessProbe !== undefined && readinessProbe.address === undefined && { readinessProbe };
-  const common = { ...rest, onBoot: false, source, ...probe };
+  const volumes = rest.volumes && { volumes: withoutSources(rest.volumes) };
+  const common = { ...rest, ...volumes, onBoot: false, source, ...probe };
   if (spec.container !== undefined) return { ...common, container: cloneOfContainer(spec.container) };
   if (spec.machine === undefined) return undefined;
   const { image: _image, uuid: _uuid, networks, cloudInit, ...machine } = spec.machine;

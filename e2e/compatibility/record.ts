@@ -25,7 +25,9 @@ import { checkOut, installRelease } from "./release.ts";
 
 const STATE = "/var/lib/quorate";
 /** These exist only during an operation, so each host keeps copying them to SEEN. */
-const TRANSIENT = ["takeover", "moves", "arriving", "restores", "sources"].map((folder) => `${STATE}/${folder}/*`);
+const TRANSIENT = ["takeover", "moves", "arriving", "restores", "sources", "volume-sources"].map(
+  (folder) => `${STATE}/${folder}/*`,
+);
 const SEEN = "/run/seen";
 /** Small files, but no keys and no images. */
 const FIND_FILES = `find /etc/quorate/keeper.json /etc/corosync/corosync.conf ${STATE} /run/quorate ${SEEN} /srv/btrfs \\

@@ -60,11 +60,12 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
   const scribble = (volume: string, mib: number) =>
     sh(`dd if=/dev/urandom of=${diskOf(volume)} bs=1M count=${mib} conv=notrunc,fsync`);
   const digests = () => volumes.map(({ name }) => digestOf(machine.host, diskOf(name)));
-  const runPlugin = (...words: string[]) => {
+  const quorate = (...words: string[]) => {
     const options = { env: { KUBECONFIG: plane.kubeconfig }, timeout: 120_000 };
     const program = join(import.meta.dirname, "../../bin/kubectl-quorate");
-    return execa(program, ["backup", ...words, "-n", namespace], options);
+    return execa(program, [...words, "-n", namespace], options);
   };
+  const runPlugin = (...words: string[]) => quorate("backup", ...words);
   const plugin = async (...words: string[]) => (await runPlugin(...words)).stdout;
   const setStatus = (name: string, status: object, kind = "guest") =>
     plane.kubectl([
@@ -90,6 +91,15 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     plane.kubectl(["create", "--dry-run=server", "--validate=false", `--as=${user}`, "-n", namespace, "-f", "-"], {
       input: JSON.stringify({ apiVersion: API_VERSION, ...object }),
     });
+  const volumeNames = async (name: string) =>
+    (await admin.get(GUESTS, { namespace, name }))?.spec.volumes?.map((volume) => volume.name);
+  const patchGuest = (name: string, change: object) =>
+    plane.kubectl(["patch", "guest", name, "-n", namespace, "--type=json", "-p", JSON.stringify([change])]);
+  /** The guest has never had the volume, so its disk is destroyed. */
+  const detach = async (name: string, index: number, disk: string) => {
+    await patchGuest(name, { op: "remove", path: `/spec/volumes/${index}` });
+    await until("the disk to go", async () => !(await sh("ls /srv/tank /srv/plain")).stdout.includes(disk));
+  };
   const store = () => admin.get(BACKUP_STORES, { namespace, name: "vault" });
 
   async function startAgent() {
@@ -126,6 +136,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
         holds: ({ metadata, status }) => setStatus(metadata.name, { volumes: status?.volumes }).then(() => 1),
       },
       fromBackup: (...asked) => agent.fill(...asked),
+      volumeFromBackup: (order) => agent.fillVolume(order),
     });
     const script = `#!/bin/sh\nexec ${await resticBinary()} "$@" $(cat /run/limit 2>/dev/null)\n`;
     await host.writeFileAtomic("/run/restic", script, { mode: 0o755 });
@@ -177,7 +188,7 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     const controllers = new Controllers({
       ...options,
       client: await controllersClient(plane),
-      only: ["backups", "images"],
+      only: ["backups", "images", "snapshots"],
     });
     await controllers.start();
     running.push(
@@ -226,7 +237,35 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     await createAs(controllers, guest);
   });
 
+  it("give one volume to a guest, and leave its spec as it was if that fails", async () => {
+    const before = digests();
+    const attach = (...flags: string[]) => plugin("restore", "first", "--attach-to", "web", ...flags);
+    assert.match(await attach("--volume", "data"), /"restored-data" is filled from Backup "first".*\n.*next start/);
+    assert.deepEqual([digestOf(machine.host, diskOf("restored-data")), digests()], [first[1], before]);
+    await assert.rejects(attach("--volume", "home"), /was not added: .*no volume "home"; choose one of root, data/);
+    assert.deepEqual(await volumeNames("web"), ["root", "data", "restored-data"]);
+    await detach("web", 2, "vm-100-restored");
+  });
+
   if (!LONG) return;
+
+  it("are attached from a snapshot too, and only as an additional volume", async () => {
+    await quorate("snapshot", "create", "web", "daily");
+    const wanted = digests()[0];
+    await scribble("root", 1);
+    const attach = (...flags: string[]) => quorate("snapshot", "restore", "daily", "--attach-to", "web", ...flags);
+    await assert.rejects(attach(), /choose a volume of GuestSnapshot "daily" with --volume: root, data/);
+    await attach("--volume", "root", "--volume-name", "old", "--storage", "plain");
+    assert.equal(digestOf(machine.host, "/srv/plain/vm-100-old/disk.raw"), wanted);
+    const value = { ...volumes[0], name: "boot", source: { snapshotName: "daily", volumeName: "root" } };
+    for (const [patch, refusal] of [
+      [{ op: "add", path: "/spec/volumes/0", value }, /put it after the first volume/],
+      [{ op: "add", path: "/spec/volumes/2/bootOrder", value: 1 }, /has no image, bootOrder/],
+      [{ op: "add", path: "/spec/volumes/2/source/volumeName", value: "data" }, /source of a volume cannot change/],
+    ] as const)
+      await assert.rejects(patchGuest("web", patch), refusal);
+    await detach("web", 2, "vm-100-old");
+  });
 
   it("get their objects back from the store", async () => {
     await until("the guest without a policy", async () =>
@@ -331,6 +370,14 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     await setStatus("crate", { nodeName: node, vmid: 201 });
     await restored;
     assert.deepEqual(await listings(201), wanted);
+
+    // Without its guest, only the store knows the kind and the size of a volume.
+    await plane.kubectl(["delete", "guest", "box", "-n", namespace]);
+    const attach = (guest: string) => plugin("restore", name, "--volume", "root", "--attach-to", guest);
+    await assert.rejects(attach("web"), /was not added: .*attach it to a container/);
+    assert.match(await attach("crate"), /as \/mnt\/restored-root/);
+    assert.deepEqual(await listing(host, "/srv/tank/vm-201-restored-root/live"), wanted[0]);
+    assert.equal((await admin.get(GUESTS, { namespace, name: "crate" }))?.spec.volumes?.[2]?.size, "16Mi");
   });
 
   it("are made, restored and discarded by the commands of the manual", async () => {

@@ -103,6 +103,25 @@ describe("snapshots of a guest on ZFS and btrfs", { skip: whyNoLab() ?? false },
     await plugin("stop", "web2");
   });
 
+  it("give another guest a file back, if it is on a node that has them", async (t) => {
+    const { installed } = scene();
+    const attach = (guest: string) => plugin("snapshot", "restore", "first", "--volume", "root", "--attach-to", guest);
+    await assert.rejects(attach("web2"), /is on n3, .*kubectl quorate migrate web2 n1/);
+    await plugin("clone", "second", "web3");
+    await boot("web3");
+    const result = await attach("web3");
+    t.diagnostic(result);
+    if (!result.includes("the volume is attached")) {
+      await stop(installed, "web3");
+      await boot("web3");
+    }
+    const disk = "/dev/$(grep -l restored-root /sys/block/*/serial | cut -d/ -f4)";
+    const read = `mkdir -p /tmp/old; mount -t ext4 -o ro ${disk} /tmp/old && cat /tmp/old/data/note /data/note`;
+    await until("the file", async () => /first\s+second/.test(await typeInto(scene(), "web3", read)));
+    await stop(installed, "web3");
+    await plugin("remove", "web3", "--confirm", "web3");
+  });
+
   it("survive a failover, and the older one is restored as the newest data, with a difference", async (t) => {
     const { lab, installed } = scene();
     await typeInto(scene(), "web1", "echo third >/data/note; sync");

@@ -12,6 +12,7 @@ import {
 } from "../../crds/index.ts";
 import { type ResourceType, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type AttachFlags, addAttachFlags, attachBackup } from "../attach/index.ts";
 import { ageOf, bytes, progressText } from "../shared/age.ts";
 import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
@@ -22,11 +23,10 @@ import { addWaitFlags, type WaitFlags, waiterOf, waitFor, waitForObject } from "
 const AS_PLUGIN = { fieldManager: "kubectl-quorate" };
 const LISTING_MS = 60_000;
 
-interface RestoreFlags extends WaitFlags {
+interface RestoreFlags extends AttachFlags {
   readonly as?: string;
   readonly inPlace?: boolean;
   readonly node?: string;
-  readonly storage?: string;
 }
 
 /** `kubectl quorate backup …`. */
@@ -55,15 +55,24 @@ export function addBackups(top: Command): void {
     "the backup is complete",
   ).action(withConnection(createBackup));
   addWaitFlags(
-    backup
-      .command("restore")
-      .description("restore a backup as a new guest, or in place")
-      .addHelpText("after", examples("backup restore web1-20260131-020000 --as web2"))
-      .argument("<backup>", "name of the Backup", objectName)
-      .option("--as <guest>", "another name for the guest", objectName)
-      .option("--in-place", "replace the disks of the stopped guest; the current ones are kept")
-      .option("--node <name>", "node of the new guest", objectName)
-      .option("--storage <name>", "storage of the new guest", objectName),
+    addAttachFlags(
+      backup
+        .command("restore")
+        .description("restore a backup as a new guest or in place, or attach one of its volumes to a guest")
+        .addHelpText(
+          "after",
+          examples(
+            "backup restore web1-20260131-020000 --as web2",
+            "backup restore web1-20260131-020000 --volume root --attach-to web1",
+          ),
+        )
+        .argument("<backup>", "name of the Backup", objectName)
+        .option("--as <guest>", "another name for the guest", objectName)
+        .option("--in-place", "replace the disks of the stopped guest; the current ones are kept")
+        .option("--node <name>", "node of the new guest", objectName)
+        .option("--storage <name>", "storage of the new guest, or of the attached volume", objectName),
+      ["as", "inPlace", "node"],
+    ),
     "ByDefault",
     "the restore is complete",
   ).action(withConnection(restore));
@@ -207,6 +216,7 @@ export async function startBackup(at: Connection, guestName: string, storeName: 
 
 async function restore(at: Connection, backupName: string, flags: RestoreFlags): Promise<void> {
   const backup = await requireComplete(at, backupName);
+  if (flags.attachTo !== undefined) return print(`${await attachBackup(at, backup, flags)}\n`);
   const guestName = flags.as ?? backup.spec.guestName;
   const spec = {
     backupName,

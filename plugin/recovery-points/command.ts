@@ -1,7 +1,9 @@
 import type { Command } from "commander";
 import { RECOVERY_POINTS, type RecoveryPointState } from "../../crds/index.ts";
+import { type AttachFlags, addAttachFlags, attachPoint } from "../attach/index.ts";
 import { type Format, formatOption, print, show, withConnection } from "../shared/command-line.ts";
 import { objectName } from "../shared/connection.ts";
+import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { addWaitFlags, type WaitFlags, waiterOf } from "../shared/waiting.ts";
 import { ask, type PointAt, promote, request, setSpec } from "./points.ts";
@@ -46,6 +48,18 @@ export function addRecoveryPoints(top: Command): void {
   });
   const replace = "make it the disk of its stopped guest; the current disk is kept";
   add("promote", replace, "Always", async (at) => `${at.name}: ${await promote(at)}\n`);
+  const restore = points
+    .command("restore")
+    .description("attach a copy of it to a guest on its node, as a further volume")
+    .argument("<name>", "name of the RecoveryPoint", objectName)
+    .addHelpText("after", examples("recovery-points restore web1.root.n1.20260131t020000z --attach-to web1"));
+  addWaitFlags(addAttachFlags(restore), "ByDefault", "the volume is filled").action(
+    withConnection(async (at, name: string, flags: AttachFlags) => {
+      if (flags.attachTo === undefined)
+        throw usageError("name a guest with --attach-to; recovery-points promote replaces the disk of its guest");
+      print(`${await attachPoint(at, name, flags)}\n`);
+    }),
+  );
   add("discard", "destroy its data permanently", "ByDefault", bringTo("Discarded"));
 }
 

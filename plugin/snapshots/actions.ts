@@ -14,6 +14,7 @@ import {
 } from "../../crds/index.ts";
 import { type KubeObject, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { type AttachFlags, attachSnapshot } from "../attach/index.ts";
 import { duration } from "../shared/age.ts";
 import { clock } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
@@ -89,10 +90,11 @@ export async function deleteSnapshot(at: Connection, given: readonly string[], f
 export async function restoreSnapshot(
   at: Connection,
   given: readonly string[],
-  { disksOnly, ...flags }: WaitFlags & { disksOnly: boolean },
+  { disksOnly, ...flags }: AttachFlags & { disksOnly: boolean },
 ): Promise<string> {
   const { client, namespace } = at;
   const snapshot = await findSnapshot(at, ...given);
+  if (flags.attachTo !== undefined) return attachSnapshot(at, snapshot, flags);
   const { name } = snapshot.metadata;
   const { guestName, restoreRequest = 0 } = snapshot.spec;
   const guest = await read(at, GUESTS, guestName);

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { findCondition, GUEST_SNAPSHOTS, GUESTS, type GuestSnapshot } from "../../crds/index.ts";
+import { addAttachFlags } from "../attach/index.ts";
 import { ageOf } from "../shared/age.ts";
 import { type Format, formatOption, print, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
@@ -43,17 +44,7 @@ export function addSnapshots(top: Command): void {
     .argument("[guest]", "only those of this Guest", objectName)
     .addOption(formatOption())
     .action(withConnection(list));
-  addWaitFlags(
-    snapshot
-      .command("restore")
-      .description("restore a stopped guest from a snapshot; its current disks and all snapshots are kept")
-      .addHelpText("after", examples("snapshot restore web1 before-upgrade"))
-      .usage("[options] [guest] <name>")
-      .argument("<name...>", "name of one GuestSnapshot, GUEST NAME, or GUEST.NAME", objectNames)
-      .option("--disks-only", "leave the guest's definition as it is", false),
-    "ByDefault",
-    "it is restored",
-  ).action(printing(restoreSnapshot));
+  addRestore(snapshot);
   addWaitFlags(
     snapshot
       .command("delete")
@@ -85,6 +76,23 @@ export function addSnapshots(top: Command): void {
     "ByDefault",
     "it has a result",
   ).action(printing(runDrill));
+}
+
+function addRestore(snapshot: Command): void {
+  const restore = snapshot
+    .command("restore")
+    .description("restore a stopped guest from a snapshot, keeping its current disks, or attach one volume to a guest")
+    .addHelpText(
+      "after",
+      examples(
+        "snapshot restore web1 before-upgrade",
+        "snapshot restore web1 before-upgrade --volume root --attach-to web1",
+      ),
+    )
+    .usage("[options] [guest] <name>")
+    .argument("<name...>", "name of one GuestSnapshot, GUEST NAME, or GUEST.NAME", objectNames)
+    .option("--disks-only", "leave the guest's definition as it is", false);
+  addWaitFlags(addAttachFlags(restore, ["disksOnly"]), "ByDefault", "it is restored").action(printing(restoreSnapshot));
 }
 
 async function list({ client, namespace }: Connection, guest: string | undefined, format: Format): Promise<void> {

@@ -9,7 +9,9 @@ import { log, type Soak, until } from "./soak.ts";
 
 /** One for each of two jobs, the mirror and the backups, and the next of each while it runs. */
 const MOST_SNAPSHOTS = 8;
-const JOURNALS = ["moves", "arriving", "restores", "sources", "takeover"].map((name) => `/var/lib/quorate/${name}`);
+const JOURNALS = ["moves", "arriving", "restores", "sources", "takeover", "volume-sources"].map(
+  (name) => `/var/lib/quorate/${name}`,
+);
 
 export async function requireRestorableBackups(soak: Soak): Promise<void> {
   const { east } = soak;

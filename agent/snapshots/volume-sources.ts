@@ -1,0 +1,227 @@
+/**
+ * Fills the volumes that have a `source`, beside their guest. Until a volume is reported as Filled on the guest's node, `volumesOf` leaves it out.
+ * From then on it is a new volume whose disk exists already.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { GUESTS, type Guest, type GuestVolume, isNewVolume, type VolumeSource } from "../../crds/index.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { boolean, PATHS, record, runReconciler, StateFile, text } from "../runtime/index.ts";
+import type { VolumeRef } from "../storage/index.ts";
+import type { SnapshotParts } from "./parts.ts";
+import { lacksDisks, ownerOf } from "./sources.ts";
+import {
+  definitionOfVolume,
+  type FillParts,
+  fillVolume,
+  readerOf,
+  requireFit,
+  storageHere,
+  type VolumeOrder,
+  VolumeTooSmall,
+} from "./volume-fill.ts";
+import { SourcesStatus, type State, statusOf } from "./volume-status.ts";
+
+export type VolumeSourcesOptions = FillParts & Pick<SnapshotParts, "caches" | "clock" | "locks" | "log">;
+
+/** On the host, from before the disk is created until the guest has the volume. No disk is destroyed without one. */
+interface VolumeFill {
+  readonly guest: string;
+  readonly uid: string;
+  readonly ref: VolumeRef;
+  readonly source: VolumeSource;
+  /** The volume of a snapshot, which may be open. */
+  readonly from?: VolumeRef;
+  readonly isDone: boolean;
+}
+
+type Report = (state: State) => Promise<void>;
+
+const FILL = new StateFile<VolumeFill>(
+  record({ guest: text, uid: text, ref: record({ volume: text, storage: text }), source: record({}), isDone: boolean }),
+  { use: undefined },
+);
+const PROGRESS_MS = 3_000;
+
+export class VolumeSources {
+  readonly #options: VolumeSourcesOptions;
+  /** By their file. */
+  readonly #fills = new Map<string, VolumeFill>();
+
+  constructor(options: VolumeSourcesOptions) {
+    this.#options = options;
+  }
+
+  run(signal: AbortSignal): Promise<void> {
+    const { caches, host, namespace } = this.#options;
+    const fingerprints = () => {
+      const found = new Map([...this.#fills.values()].map(({ uid }) => [uid, "gone"]));
+      for (const guest of caches.guests()) {
+        const { metadata: { uid = "", generation } = {}, spec, status = {} } = guest;
+        if (!found.has(uid) && !spec.volumes?.some(({ source }) => source) && !status.volumeSources?.length) continue;
+        const filled = status.volumeSources?.filter(({ state }) => state === "Filled") ?? [];
+        found.set(uid, JSON.stringify([generation, status.nodeName, status.vmid, status.volumes, filled]));
+      }
+      return found;
+    };
+    const prepare = async () => {
+      for (const fill of await FILL.readAll(host, PATHS.volumeSources, namespace))
+        this.#fills.set(this.#file(fill), fill);
+    };
+    const cancels = (uid: string) =>
+      this.#fillsOf(uid).some((fill) => !fill.isDone && !this.#isWanted(fill, caches.guest(fill.guest)));
+    const reconcile = (uid: string, abort: AbortSignal) => this.#reconcile(uid, abort);
+    const work = { name: "volume-sources", transfersData: true, prepare, fingerprints, cancels, reconcile };
+    return runReconciler(this.#options, work, signal);
+  }
+
+  async #reconcile(uid: string, signal: AbortSignal): Promise<void> {
+    const { caches, client, namespace, node } = this.#options;
+    const cached = caches.guests().find(({ metadata }) => metadata.uid === uid);
+    const isHere = (guest?: Guest): guest is Guest =>
+      guest?.metadata.uid === uid && guest.status?.nodeName === node && guest.status.vmid !== undefined;
+    // The cache may lack the last report, or a start.
+    const guest = isHere(cached) ? await client.get(GUESTS, { namespace, name: cached.metadata.name }) : undefined;
+    const failures: unknown[] = [];
+    const attempt = (work: Promise<void>) => work.catch((error: unknown) => void failures.push(error));
+    const status = isHere(guest) && !lacksDisks(guest) ? new SourcesStatus(this.#options, guest) : undefined;
+    await status?.write();
+    for (const fill of this.#fillsOf(uid)) await attempt(this.#tidy(fill));
+    for (const volume of status?.volumes ?? [])
+      if (guest && status && isNewVolume(guest, volume.name)) await attempt(this.#serve(guest, volume, status, signal));
+    if (failures.length > 0) throw failures[0];
+  }
+
+  async #serve(guest: Guest, { name, source = {} }: GuestVolume, status: SourcesStatus, signal: AbortSignal) {
+    const report: Report = (state) => status.set(name, state);
+    try {
+      signal.throwIfAborted();
+      const ref = definitionOfVolume(guest, name, this.#options.namespace);
+      const { name: guestName, uid = "" } = guest.metadata;
+      const id = { vmid: ref.vmid, volume: name, storage: ref.storage };
+      const fill = { guest: guestName, uid, ref: id, source, isDone: false };
+      if (!(await this.#isFilled(guest, fill))) await this.#fill(fill, { guest, ref, source, signal }, report);
+      await report({ state: "Filled" });
+    } catch (error) {
+      signal.throwIfAborted();
+      const { reason, message, class: kind } = classify(error);
+      const size = error instanceof VolumeTooSmall && { requiredSize: error.requiredSize };
+      const state = kind === "transient" ? "Filling" : "Failed";
+      await report({ state, reason, message: message.slice(0, 1024), ...size });
+      throw error;
+    }
+  }
+
+  /** A disk that nothing explains may have been used, though a restored status does not know it. @throws QuorateError NameTaken */
+  async #isFilled(guest: Guest, fill: VolumeFill): Promise<boolean> {
+    const storage = storageHere(this.#options, fill.ref.storage);
+    const known = this.#fills.get(this.#file(fill));
+    if (known !== undefined && !(known.isDone && this.#isWanted(known, guest)))
+      throw new QuorateError("Locked", "the disk of an earlier attempt is not removed yet; see the log of the agent");
+    if ((await storage.inspect([fill.ref]))[0]?.exists !== true) return false;
+    const reported = statusOf(guest, fill.ref.volume);
+    const isReported = reported?.state === "Filled" && (storage.shared || reported.nodeName === this.#options.node);
+    if (known !== undefined || (isReported && (await ownerOf(storage, fill.ref)) === fill.uid)) return true;
+    throw new QuorateError(
+      "NameTaken",
+      `a disk of this name exists on ${this.#options.node}; choose another name, or remove the source to use that disk`,
+    );
+  }
+
+  async #fill(fill: VolumeFill, order: Omit<VolumeOrder, "check" | "onProgress">, report: Report): Promise<void> {
+    const { caches, clock, locks } = this.#options;
+    const { shared } = storageHere(this.#options, fill.ref.storage);
+    using lock = await this.#lock(fill, order.signal);
+    // A copy cannot be interrupted. Only a move must wait for it, if the next node would write the same file.
+    lock.signal.addEventListener("abort", () => {
+      if (!shared || locks.waiting(fill.guest).some(({ operation }) => operation === "Start")) lock.release();
+    });
+    let toldMs = 0;
+    const tell = (message: string) => {
+      toldMs = clock.elapsedMs();
+      report({ state: "Filling", message }).catch(() => {});
+    };
+    const watched: VolumeOrder = {
+      ...order,
+      signal: lock.signal,
+      check: (...offer) => {
+        requireFit(order, ...offer);
+        tell("copying");
+      },
+      onProgress: (bytes, total) => {
+        if (clock.elapsedMs() - toldMs >= PROGRESS_MS)
+          tell(`downloading, ${Math.floor((100 * bytes) / (total || 1))} %`);
+      },
+    };
+    await this.#keep(fill);
+    try {
+      if (!this.#isWanted(fill, caches.guest(fill.guest))) throw new QuorateError("Locked", "the Guest has changed");
+      await fillVolume(this.#options, watched, (from) => this.#keep({ ...fill, from }));
+    } catch (error) {
+      const cause =
+        lock.signal.aborted && new QuorateError("Locked", `${classify(lock.signal.reason).message}; it is retried`);
+      lock.release();
+      await this.#tidy(this.#fills.get(this.#file(fill)) ?? fill).catch(() => {});
+      throw cause || error;
+    }
+    await this.#keep({ ...fill, isDone: true });
+  }
+
+  /** Forgets a fill that has ended, and destroys its disk unless a guest has used it or may do so. */
+  async #tidy(fill: VolumeFill): Promise<void> {
+    const { caches, client, host, namespace, node, sets } = this.#options;
+    const { ref, uid } = fill;
+    const cached = caches.guest(fill.guest);
+    if (fill.isDone && this.#isWanted(fill, cached)) return;
+    // A start may have read the spec while it had the volume.
+    using _lock = cached?.status?.nodeName === node ? await this.#lock(fill) : undefined;
+    const found = await client.get(GUESTS, { namespace, name: fill.guest });
+    const guest = found?.metadata.uid === uid ? found : undefined;
+    const reported = statusOf(guest, ref.volume);
+    const isFilledOn = reported?.state === "Filled" ? reported.nodeName : undefined;
+    const wasAttached = guest !== undefined && !isNewVolume(guest, ref.volume);
+    const isHere = guest?.status?.nodeName === node;
+    const isPlainVolume = guest?.spec.volumes?.some(({ name, source }) => name === ref.volume && !source) === true;
+    // A guest that returns before another node has reported would start with this disk.
+    if (fill.isDone && !wasAttached && (isFilledOn === node || this.#isWanted(fill, guest))) return;
+    const storage = storageHere(this.#options, ref.storage);
+    const [{ versions = [], stamp = undefined, replicaOf = undefined } = {}] = await storage.inspect([ref]);
+    const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
+    // Another node's fill was attached instead, and its copy needs the name.
+    const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
+    const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
+    const isUnused = wasAttached ? isSuperseded : !isKept && (isHere || !storage.shared);
+    if (isUntouched && isUnused && ((await ownerOf(storage, ref)) ?? uid) === uid) await storage.destroy?.(ref);
+    if (fill.from !== undefined) await sets.close([fill.from], readerOf(uid));
+    await host.removeFile(this.#file(fill));
+    this.#fills.delete(this.#file(fill));
+  }
+
+  #isWanted({ uid, ref, source }: VolumeFill, guest: Guest | undefined): boolean {
+    if (guest?.metadata.uid !== uid || guest.status?.nodeName !== this.#options.node) return false;
+    const volume = guest.spec.volumes?.find(({ name }) => name === ref.volume);
+    const isSame = volume?.storageName === ref.storage && isDeepStrictEqual(volume.source, source);
+    return isSame && isNewVolume(guest, ref.volume);
+  }
+
+  /** A restore in place downloads into the same folder. */
+  #lock({ guest, ref }: VolumeFill, signal?: AbortSignal) {
+    return this.#options.locks.acquire(
+      guest,
+      { operation: "RestoreDownload", name: `of volume ${ref.volume}` },
+      signal,
+    );
+  }
+
+  async #keep(fill: VolumeFill): Promise<void> {
+    await FILL.write(this.#options.host, this.#file(fill), fill);
+    this.#fills.set(this.#file(fill), fill);
+  }
+
+  #fillsOf(uid: string): VolumeFill[] {
+    return [...this.#fills.values()].filter((fill) => fill.uid === uid);
+  }
+
+  #file({ uid, ref }: VolumeFill): string {
+    return `${PATHS.volumeSources}/${this.#options.namespace}.${uid}.${ref.volume}.json`;
+  }
+}

@@ -1,0 +1,116 @@
+/** Adds a volume with a source to a Guest, and follows it until the guest has it. */
+import {
+  awaitsSource,
+  bytesOf,
+  findCondition,
+  GUESTS,
+  type Guest,
+  type GuestVolume,
+  isNewVolume,
+} from "../../crds/index.ts";
+import { ConflictError } from "../../kube/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { findCluster } from "../shared/cluster-view.ts";
+import type { Connection } from "../shared/connection.ts";
+import { notFound, usageError } from "../shared/failures.ts";
+import { requireAgent, type Waiter, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
+import { newVolume, type Offer, sizeOf, type VolumeFlags } from "./volume.ts";
+
+export interface AttachFlags extends WaitFlags, VolumeFlags {
+  readonly attachTo?: string;
+  readonly volume?: string;
+}
+
+/** The condition RestartRequired may be about an earlier change, or precede a hot-plug. */
+const HOT_PLUG_MS = 15_000;
+const TRIES = 5;
+const DUPLICATE_IDS =
+  "The copy has the UUIDs and labels of its original. Remove it before a machine with both boots, or that may mount the wrong one";
+
+/** @returns the result in words */
+export async function attach(at: Connection, offer: Offer, flags: AttachFlags): Promise<string> {
+  const { client, namespace } = at;
+  const { attachTo: name = "" } = flags;
+  if (!flags.wait && sizeOf(offer) === undefined)
+    throw usageError(
+      `the size of volume "${offer.volume}" is not known before ${offer.what} is opened; omit --no-wait`,
+    );
+  const cluster = await findCluster(client, namespace);
+  const [before, volume] = await editVolumes(at, name, (guest, volumes) => {
+    const volume = newVolume(guest, cluster.spec.storages ?? [], offer, flags);
+    return [[...volumes, volume], [guest, volume] as const];
+  });
+  const warning = before.spec.machine === undefined ? "" : `\n${DUPLICATE_IDS}`;
+  const subject = `${name}: volume "${volume.name}"`;
+  if (!flags.wait) return `${subject} added; its condition VolumesFilled will have the result${warning}`;
+  const waiter = waiterOf(flags);
+  await awaitFill(at, name, volume.name, waiter);
+  const place = volume.mountPath ?? `the disk with the serial number ${volume.name.slice(0, 20)}`;
+  const state = await awaitGuest(at, name, volume.name, waiter);
+  return `${subject} is filled from ${offer.what}, as ${place}\n${name}: ${state}${warning}`;
+}
+
+/** Removes the volume again if that fails. */
+function awaitFill(at: Connection, name: string, volumeName: string, waiter: Waiter): Promise<true> {
+  const subject = `${name}: volume "${volumeName}"`;
+  const advice = "The operation continues, unless you remove the volume from spec.volumes";
+  const edit = (change: (volume: GuestVolume) => GuestVolume[]) =>
+    editVolumes(at, name, (guest, volumes) => [
+      volumes.flatMap((each) => (each.name === volumeName && awaitsSource(guest, each) ? change(each) : each)),
+      undefined,
+    ]);
+  return waitForObject(at, { type: GUESTS, name, advice }, waiter, async (guest, report) => {
+    const volume = guest.spec.volumes?.find((each) => each.name === volumeName);
+    if (volume === undefined) throw new QuorateError("Aborted", `${subject} was removed from spec.volumes`);
+    const { nodeName, volumeSources } = guest.status ?? {};
+    const fill = volumeSources?.find((each) => each.name === volumeName);
+    if (!awaitsSource(guest, volume)) {
+      if (fill?.state === "Filled") return true;
+      const remedy = "upgrade Quorate, remove the volume, and attach it again";
+      throw new QuorateError("NotSupported", `${subject} was not filled: the cluster ignores its source; ${remedy}`);
+    }
+    const { state, reason = "NotRestored", message, requiredSize: size } = (fill?.nodeName === nodeName && fill) || {};
+    if (size !== undefined) {
+      if (bytesOf(size) > bytesOf(volume.size)) await edit((each) => [{ ...each, size }]);
+    } else if (state === "Failed") {
+      await edit(() => []);
+      throw new QuorateError({ class: "user", reason }, `${subject} was not added: ${message}`);
+    } else report(`${subject}: ${message ?? `waiting for ${nodeName}`}`);
+    return requireAgent(at, nodeName);
+  });
+}
+
+/** @returns whether the guest has the volume, as its status says */
+function awaitGuest(at: Connection, name: string, volume: string, waiter: Waiter): Promise<string> {
+  const untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
+  // The volume is there, so the timeout is no failure any more.
+  return waitForObject(at, { type: GUESTS, name }, { ...waiter, timeout: 0 }, (guest, report) => {
+    if (guest.status?.state !== "Running") return "it gets the volume at its next start";
+    const restart = findCondition(guest, "RestartRequired");
+    const isAttached = !isNewVolume(guest, volume);
+    if (isAttached && restart?.status !== "True") return "the volume is attached";
+    if (waiter.clock.elapsedMs() < untilMs) return void report(`${name}: attaching volume "${volume}"`);
+    if (restart?.status === "True") return restart.message;
+    return `the volume is not attached yet; see kubectl describe guest ${name} -n ${at.namespace}`;
+  });
+}
+
+/** A merge patch replaces the whole list, so it must be of the present one. */
+async function editVolumes<T>(
+  { client, namespace }: Connection,
+  name: string,
+  change: (guest: Guest, volumes: readonly GuestVolume[]) => readonly [GuestVolume[], T],
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const guest = await client.get(GUESTS, { namespace, name });
+    if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
+    const [volumes, result] = change(guest, guest.spec.volumes ?? []);
+    const patch = { metadata: { resourceVersion: guest.metadata.resourceVersion }, spec: { volumes } };
+    try {
+      await client.mergePatch(GUESTS, guest.metadata, patch, { fieldManager: "kubectl-quorate" });
+      return result;
+    } catch (error) {
+      if (!(error instanceof ConflictError) || attempt === TRIES) throw error;
+    }
+  }
+}

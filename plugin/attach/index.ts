@@ -1,0 +1,1 @@
+export { type AttachFlags, addAttachFlags, attachBackup, attachPoint, attachSnapshot } from "./sources.ts";

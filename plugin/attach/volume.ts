@@ -1,0 +1,125 @@
+/** The volume that `--attach-to` adds to a Guest. Pure. */
+import {
+  type ClusterStorage,
+  type Guest,
+  type GuestSpec,
+  type GuestVolume,
+  isNewVolume,
+  type VolumeSource,
+} from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import { usageError } from "../shared/failures.ts";
+
+export interface VolumeFlags {
+  readonly volumeName?: string;
+  readonly mountPath?: string;
+  readonly storage?: string;
+}
+
+/** One volume of a backup, a snapshot or a recovery point. */
+export interface Offer {
+  /** Names the object in messages. */
+  readonly what: string;
+  readonly source: VolumeSource;
+  readonly volume: string;
+  /** Of the guest that it is from, if that is known. */
+  readonly spec: GuestSpec | undefined;
+  /** The nodes that can read it [all]. */
+  readonly nodeNames: readonly string[] | undefined;
+}
+
+export function sizeOf({ spec, volume }: Offer): string | undefined {
+  return spec?.volumes?.find(({ name }) => name === volume)?.size;
+}
+
+/** @throws QuorateError Usage, NotSupported, DataMissing, NameTaken, StorageMissing */
+export function newVolume(
+  guest: Guest,
+  storages: readonly ClusterStorage[],
+  offer: Offer,
+  flags: VolumeFlags,
+): GuestVolume {
+  const { container, volumes = [] } = guest.spec;
+  const subject = `Guest "${guest.metadata.name}"`;
+  requireKind(guest, offer);
+  const node = requireNode(guest, offer);
+  const [first] = volumes;
+  if (first === undefined && container === undefined)
+    throw new QuorateError(
+      "NotSupported",
+      `${subject} has no volume, and would boot from this one; choose another guest`,
+    );
+  const name = nameOf(guest, offer, flags);
+  if (!isNewVolume(guest, name))
+    throw new QuorateError("DataMissing", `the status of ${subject} does not list its volumes; start it first`);
+  if (container === undefined && flags.mountPath !== undefined)
+    throw usageError(`${subject} is a machine, which mounts its disks itself; omit --mount-path`);
+  const { mountPath = `/mnt/${name}`, storage: storageName = first?.storageName ?? "" } = flags;
+  const other = container && volumes.find((each) => each.mountPath === mountPath);
+  if (other !== undefined)
+    throw new QuorateError(
+      "NameTaken",
+      `${subject} has volume "${other.name}" at ${mountPath}; choose another --mount-path`,
+    );
+  const usable = storages
+    .filter(({ nodeNames, type }) => nodeNames?.includes(node) !== false && !(container && type === "Directory"))
+    .map((storage) => storage.name);
+  if (!usable.includes(storageName))
+    throw new QuorateError(
+      "StorageMissing",
+      `${node} has no storage "${storageName}" that ${subject} can use; choose one with --storage: ${usable.join(", ")}`,
+    );
+  // The guest is known to have a driver for the bus of its first disk. The agent reports a size that is too small.
+  const place = container === undefined ? first?.bus && { bus: first.bus } : { mountPath };
+  const replicate = volumes.some((each) => each.replicate);
+  return { name, storageName, size: sizeOf(offer) ?? "1Mi", replicate, source: offer.source, ...place };
+}
+
+function requireKind({ metadata, spec }: Guest, offer: Offer): void {
+  const kindOf = ({ machine, container }: GuestSpec) => (machine ? "machine" : container ? "container" : "service");
+  const [own, wanted] = [kindOf(spec), offer.spec && kindOf(offer.spec)];
+  if (own === "service")
+    throw new QuorateError("NotSupported", `Guest "${metadata.name}" is a service; choose a machine or a container`);
+  if (wanted === undefined || wanted === own || (wanted === "service" && own === "machine")) return;
+  const needed = wanted === "container" ? "container" : "machine";
+  throw new QuorateError(
+    "NotSupported",
+    `${offer.what} is of a ${wanted}, and Guest "${metadata.name}" is a ${own}; attach it to a ${needed}`,
+  );
+}
+
+function requireNode({ metadata: { name, namespace }, status }: Guest, { what, nodeNames }: Offer): string {
+  const node = status?.nodeName;
+  if (node === undefined)
+    throw new QuorateError(
+      "DataMissing",
+      `Guest "${name}" has no node yet; see kubectl quorate why ${name} -n ${namespace}`,
+    );
+  if (nodeNames?.includes(node) !== false) return node;
+  const remedy =
+    nodeNames[0] === undefined
+      ? "choose another"
+      : `attach it to a guest there, or first: kubectl quorate migrate ${name} ${nodeNames[0]} -n ${namespace}`;
+  throw new QuorateError(
+    "DataMissing",
+    `Guest "${name}" is on ${node}, and ${what} is available on ${nodeNames.join(", ") || "no node"}; ${remedy}`,
+  );
+}
+
+/** A removed volume keeps its disk, so its name stays taken. */
+function nameOf({ metadata, spec, status }: Guest, { volume }: Offer, { volumeName }: VolumeFlags): string {
+  const known = [spec.volumes, status?.volumes, status?.volumeSources].flatMap(
+    (list) => list?.map(({ name }) => name) ?? [],
+  );
+  if (volumeName !== undefined) {
+    if (!known.includes(volumeName)) return volumeName;
+    const message = `Guest "${metadata.name}" has or had a volume "${volumeName}"; choose another --volume-name`;
+    throw new QuorateError("NameTaken", message);
+  }
+  // A disk's serial number has 20 characters, and must be unique too.
+  for (let number = 1; ; number++) {
+    const suffix = number === 1 ? "" : `-${number}`;
+    const name = `restored-${volume}`.slice(0, 20 - suffix.length).replace(/-+$/, "") + suffix;
+    if (!known.includes(name)) return name;
+  }
+}
