@@ -131,6 +131,7 @@ export {
   unfilledVolumes,
   unusedVolumes,
   volumesOf,
+  wasNeverUsed,
   withoutSources,
 } from "./rules/guest-disks.ts";
 export { manualLock, manualLockMessage } from "./rules/guest-lock.ts";

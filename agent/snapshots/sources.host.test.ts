@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { DRILL_LABEL, GUESTS, volumesOf } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
+import { STORAGES } from "../backups/testing/index.ts";
 import { DISK_BYTES, Site } from "../backups/testing/site.ts";
 import { btrfsMissing, until } from "../storage/testing/index.ts";
 import { GuestSources } from "./sources.ts";
@@ -183,12 +184,12 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
     const attached = [root, { name: "old" }];
     const change = (name: string, status: object) => site.setStatus(GUESTS, name, status).then(notify);
 
-    async function attach(name: string, vmid: number, storageName = "tank", prepare = async (_uid) => {}) {
+    async function attach(name: string, vmid: number, storageName = "tank", prepare = async (_uid) => {}, status = {}) {
       const volumes = [root, { ...root, name: "old", storageName, source }];
       const spec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" }, volumes };
       const { uid } = (await site.create(GUESTS, name, { spec })).metadata;
       await prepare(uid);
-      await change(name, { nodeName: "n1", vmid, volumes: [root] });
+      await change(name, { nodeName: "n1", vmid, volumes: [root], ...status });
       return uid;
     }
 
@@ -203,6 +204,27 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
       await change("once", { volumeSources: [{ name: "old", state: "Filling", nodeName: "n2" }] });
       await until("the report", () => fillOf("once") === undefined);
       assert.deepEqual([await disks("tank", 300), downloads], [[], ["once/old"]]);
+    });
+
+    it("are created again, or taken from the copy, if the guest has moved before its hot-plug", async () => {
+      const status = {
+        ...{ lastNodeName: "n1", volumes: [root, { name: "old", unused: true }] },
+        volumeSources: [{ name: "old", state: "Filled", nodeName: "n2" }],
+      };
+      const [tank, copy] = [site.parts.storages.of("tank"), { vmid: 307, volume: "old" }];
+      await attach("uncopied", 306, "tank", undefined, status);
+      const receive = async (guest: string) => {
+        await tank.ensureVolume(copy, { sizeBytes: DISK_BYTES, guest });
+        await tank.replication.snapshot([copy], "quorate-307-1-20260101T000000Z", "307-1");
+        const record = `${STORAGES.Btrfs.path}/vm-307-old/volume.json`;
+        await site.sh(`sed -i 's/^{/{"replicaOf":"307-1",/' ${record}`);
+        assert.equal((await tank.inspect([copy]))[0].replicaOf, "307-1");
+      };
+      await attach("copied", 307, "tank", receive, status);
+      for (const name of ["uncopied", "copied"])
+        await until(name, () => fillOf(name).state === "Filled" && fillOf(name).nodeName === "n1");
+      assert.deepEqual([await disks("tank", 306), downloads.includes("copied/old")], [["old"], false]);
+      assert.equal((await tank.inspect([copy]))[0].replicaOf, undefined);
     });
 
     it("never replace a disk that a restored status does not know", async () => {

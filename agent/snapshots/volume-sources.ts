@@ -3,10 +3,19 @@
  * From then on it is a new volume whose disk exists already.
  */
 import { isDeepStrictEqual } from "node:util";
-import { GUESTS, type Guest, type GuestVolume, isNewVolume, type VolumeSource } from "../../crds/index.ts";
+import {
+  GUESTS,
+  type Guest,
+  type GuestVolume,
+  isNewestOn,
+  isNewVolume,
+  unusedVolumes,
+  type VolumeSource,
+  wasNeverUsed,
+} from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { boolean, PATHS, record, runReconciler, StateFile, text } from "../runtime/index.ts";
-import type { VolumeRef } from "../storage/index.ts";
+import type { VolumeRef, VolumeState } from "../storage/index.ts";
 import type { SnapshotParts } from "./parts.ts";
 import { lacksDisks, ownerOf } from "./sources.ts";
 import {
@@ -59,7 +68,10 @@ export class VolumeSources {
         const { metadata: { uid = "", generation } = {}, spec, status = {} } = guest;
         if (!found.has(uid) && !spec.volumes?.some(({ source }) => source) && !status.volumeSources?.length) continue;
         const filled = status.volumeSources?.filter(({ state }) => state === "Filled") ?? [];
-        found.set(uid, JSON.stringify([generation, status.nodeName, status.vmid, status.volumes, filled]));
+        found.set(
+          uid,
+          JSON.stringify([generation, status.nodeName, status.lastNodeName, status.vmid, status.volumes, filled]),
+        );
       }
       return found;
     };
@@ -87,7 +99,8 @@ export class VolumeSources {
     await status?.write();
     for (const fill of this.#fillsOf(uid)) await attempt(this.#tidy(fill));
     for (const volume of status?.volumes ?? [])
-      if (guest && status && isNewVolume(guest, volume.name)) await attempt(this.#serve(guest, volume, status, signal));
+      if (guest && status && wasNeverUsed(guest, volume.name))
+        await attempt(this.#serve(guest, volume, status, signal));
     if (failures.length > 0) throw failures[0];
   }
 
@@ -117,7 +130,12 @@ export class VolumeSources {
     const known = this.#fills.get(this.#file(fill));
     if (known !== undefined && !(known.isDone && this.#isWanted(known, guest)))
       throw new QuorateError("Locked", "the disk of an earlier attempt is not removed yet; see the log of the agent");
-    if ((await storage.inspect([fill.ref]))[0]?.exists !== true) return false;
+    const [disk] = await storage.inspect([fill.ref]);
+    if (disk?.exists !== true) return false;
+    if (unusedVolumes(guest).has(fill.ref.volume) && (await ownerOf(storage, fill.ref)) === fill.uid) {
+      if (disk.replicaOf !== undefined) await this.#takeOver(guest, fill, disk);
+      return true;
+    }
     const reported = statusOf(guest, fill.ref.volume);
     const isReported = reported?.state === "Filled" && (storage.shared || reported.nodeName === this.#options.node);
     if (known !== undefined || (isReported && (await ownerOf(storage, fill.ref)) === fill.uid)) return true;
@@ -125,6 +143,17 @@ export class VolumeSources {
       "NameTaken",
       `a disk of this name exists on ${this.#options.node}; choose another name, or remove the source to use that disk`,
     );
+  }
+
+  /** The guest has moved while a job copied the volume for a hot-plug. Nothing has written to it, so any copy is as good as the source. */
+  async #takeOver(guest: Guest, fill: VolumeFill, { versions }: VolumeState): Promise<void> {
+    // A start from copies would replace it if it is of another run than those.
+    if (!isNewestOn(this.#options.node, guest, fill.ref.volume))
+      throw new QuorateError("Locked", "its copy is used once the guest has started on this node");
+    using _lock = await this.#lock(fill);
+    const storage = storageHere(this.#options, fill.ref.storage);
+    await storage.replication?.stamp(fill.ref, versions.at(-1)?.stamp);
+    await storage.activate(fill.ref, fill.uid);
   }
 
   async #fill(fill: VolumeFill, order: Omit<VolumeOrder, "check" | "onProgress">, report: Report): Promise<void> {
@@ -188,8 +217,10 @@ export class VolumeSources {
     const isUntouched = versions.length === 0 && stamp === undefined && replicaOf === undefined;
     // Another node's fill was attached instead, and its copy needs the name.
     const isSuperseded = !storage.shared && (isFilledOn ?? node) !== node;
+    // The status names an unused volume before this node has filled it again.
+    const isHalfMade = !fill.isDone && guest !== undefined && wasNeverUsed(guest, ref.volume);
     const isKept = fill.isDone && (guest === undefined || (isHere && isPlainVolume));
-    const isUnused = wasAttached ? isSuperseded : !isKept && (isHere || !storage.shared);
+    const isUnused = wasAttached && !isHalfMade ? isSuperseded : !isKept && (isHere || !storage.shared);
     if (isUntouched && isUnused && ((await ownerOf(storage, ref)) ?? uid) === uid) await storage.destroy?.(ref);
     if (fill.from !== undefined) await sets.close([fill.from], readerOf(uid));
     await host.removeFile(this.#file(fill));
@@ -200,7 +231,7 @@ export class VolumeSources {
     if (guest?.metadata.uid !== uid || guest.status?.nodeName !== this.#options.node) return false;
     const volume = guest.spec.volumes?.find(({ name }) => name === ref.volume);
     const isSame = volume?.storageName === ref.storage && isDeepStrictEqual(volume.source, source);
-    return isSame && isNewVolume(guest, ref.volume);
+    return isSame && wasNeverUsed(guest, ref.volume);
   }
 
   /** A restore in place downloads into the same folder. */

@@ -4,8 +4,8 @@ import {
   GUESTS,
   type Guest,
   type GuestVolume,
-  isNewVolume,
   type VolumeSourceStatus,
+  wasNeverUsed,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { writeStatus } from "../runtime/index.ts";
@@ -29,7 +29,7 @@ export class SourcesStatus {
     this.volumes = (guest.spec.volumes ?? []).filter(({ source }) => source !== undefined);
     this.#entries = this.volumes.flatMap(({ name, storageName }): VolumeSourceStatus[] => {
       const entry = statusOf(guest, name);
-      if (!isNewVolume(guest, name)) return entry?.state === "Filled" ? [entry] : [];
+      if (!wasNeverUsed(guest, name)) return entry?.state === "Filled" ? [entry] : [];
       // On a shared storage, the report of another node is the proof that the disk is complete.
       const isShared = entry?.state === "Filled" && options.storages.of(storageName)?.shared === true;
       return [

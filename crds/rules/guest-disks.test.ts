@@ -67,6 +67,12 @@ describe("a volume with a source", () => {
     assert.equal(isGiven({ volumeSources: [filled] }), true);
   });
 
+  it("blocks no failover, and gets no empty disk there, while it is only replicated for a hot-plug", () => {
+    const volumes = [{ name: "root" }, { name: "old", unused: true }];
+    assert.equal(isGiven({ volumeSources: [filled], volumes }), true);
+    assert.equal(isGiven({ nodeName: "n2", volumeSources: [filled], volumes }), false);
+  });
+
   it("is a volume like any other once the guest has had it", () => {
     assert.equal(isGiven({ nodeName: "n2", volumeSources: [filled], volumes: [{ name: "old" }] }), true);
   });

@@ -65,9 +65,14 @@ export function isNewVolume(guest: Guest, volume: string): boolean {
   return had?.includes(volume) === false;
 }
 
+/** Whether the guest has not run with the volume so far. */
+export function wasNeverUsed(guest: Guest, volume: string): boolean {
+  return isNewVolume(guest, volume) || unusedVolumes(guest).has(volume);
+}
+
 /** Whether the volume has yet to be filled from its `source` on the guest's node. One that the guest has had is never filled again. */
 export function awaitsSource(guest: Guest, { name, source }: GuestVolume): boolean {
-  if (source === undefined || !isNewVolume(guest, name)) return false;
+  if (source === undefined || !wasNeverUsed(guest, name)) return false;
   const fill = guest.status?.volumeSources?.find((each) => each.name === name);
   return fill?.state !== "Filled" || fill.nodeName !== guest.status?.nodeName;
 }

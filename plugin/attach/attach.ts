@@ -6,7 +6,7 @@ import {
   GUESTS,
   type Guest,
   type GuestVolume,
-  isNewVolume,
+  wasNeverUsed,
 } from "../../crds/index.ts";
 import { ConflictError } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -82,13 +82,16 @@ function awaitFill(at: Connection, name: string, volumeName: string, waiter: Wai
 
 /** @returns whether the guest has the volume, as its status says */
 function awaitGuest(at: Connection, name: string, volume: string, waiter: Waiter): Promise<string> {
-  const untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
-  // The volume is there, so the timeout is no failure any more.
-  return waitForObject(at, { type: GUESTS, name }, { ...waiter, timeout: 0 }, (guest, report) => {
+  let untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
+  return waitForObject(at, { type: GUESTS, name }, waiter, (guest, report) => {
     if (guest.status?.state !== "Running") return "it gets the volume at its next start";
     const restart = findCondition(guest, "RestartRequired");
-    const isAttached = !isNewVolume(guest, volume);
+    const isAttached = !wasNeverUsed(guest, volume);
     if (isAttached && restart?.status !== "True") return "the volume is attached";
+    if (restart?.status === "True" && ["Preparing", "WaitingForCopy"].includes(restart.reason)) {
+      untilMs = waiter.clock.elapsedMs() + HOT_PLUG_MS;
+      return void report(`${name}: ${restart.message}`);
+    }
     if (waiter.clock.elapsedMs() < untilMs) return void report(`${name}: attaching volume "${volume}"`);
     if (restart?.status === "True") return restart.message;
     return `the volume is not attached yet; see kubectl describe guest ${name} -n ${at.namespace}`;
