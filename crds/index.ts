@@ -126,6 +126,7 @@ export {
   isNewVolume,
   newVolumes,
   nodeOfDisk,
+  pendingVolumes,
   stateVolumes,
   uidsOf,
   unfilledVolumes,

@@ -27,7 +27,7 @@ import {
   storageOf,
   type VolumeChanges,
 } from "../guests/index.ts";
-import { targetOf } from "../replication/index.ts";
+import { copyOnTarget, targetOf } from "../replication/index.ts";
 import type { GuestLocks } from "../runtime/index.ts";
 import type { Storages } from "../storage/index.ts";
 import { stampRun } from "./lineage.ts";
@@ -226,7 +226,7 @@ function entryOf({ status }: Guest, volume: string): GuestVolumeStatus | undefin
 }
 
 function hasCopy(job: ReplicationJob, volume: string): boolean {
-  return job.status?.copies?.find(({ nodeName }) => nodeName === targetOf(job))?.volumeNames?.includes(volume) === true;
+  return copyOnTarget(job)?.volumeNames?.includes(volume) === true;
 }
 
 function waitsFor(job: ReplicationJob, volume: string): GuestFault {

@@ -5,7 +5,7 @@
 import type { VolumeState } from "../storage/index.ts";
 import { planVolume } from "./planner.ts";
 
-/** For a copy without a common snapshot: whether it was added after the base of another volume of the same guest. */
+/** For a copy without a common snapshot: whether it was added after the base of another volume of the same guest, or the failover has recreated it. */
 export function isAddedAfterBase(
   copy: VolumeState,
   disks: readonly VolumeState[],
@@ -13,9 +13,14 @@ export function isAddedAfterBase(
 ): boolean {
   // Other software made it.
   if (copy.replicaOf === undefined && copy.guest === undefined) return false;
+  const own = disks[copies.indexOf(copy)];
   return copies.some((other, i) => {
     const plan = disks[i] && other.guest === copy.guest ? planVolume(disks[i], other) : undefined;
     const base = plan?.kind === "incremental" ? other.versions.find(({ id }) => id === plan.base.id) : undefined;
-    return base !== undefined && !copy.versions.some(({ name }) => name === base.name);
+    if (base === undefined) return false;
+    const lacksBase = ({ versions }: VolumeState) => !versions.some(({ name }) => name === base.name);
+    // Runs leave out a pending volume until its first copy is complete, so this node may have got the base without it.
+    const isTakenOver = plan?.kind === "incremental" && (disks[i]?.tookOverAt ?? -1) >= plan.base.order;
+    return lacksBase(copy) || (isTakenOver && own !== undefined && own.tookOverAt === undefined && lacksBase(own));
   });
 }

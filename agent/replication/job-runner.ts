@@ -5,6 +5,7 @@ import {
   findCondition,
   type Guest,
   nodeOfDisk,
+  pendingVolumes,
   REPLICATION_JOBS,
   type ReplicationJob,
 } from "../../crds/index.ts";
@@ -18,6 +19,7 @@ import {
   type TransferSlots,
   writeStatus,
 } from "../runtime/index.ts";
+import { FirstCopies, type Sender } from "./first-copies.ts";
 import {
   correction,
   failed,
@@ -93,6 +95,7 @@ export class JobRunner {
   readonly #usedTimes = new Map<string, string | undefined>();
   readonly #pace: Pace;
   readonly #removals: Removals;
+  readonly #firstCopies: FirstCopies;
   /** The last tick, if jobs had to wait. `at`: on the clock's elapsedMs. */
   #waiting: { readonly signal: AbortSignal; readonly at: number } | undefined;
 
@@ -111,6 +114,7 @@ export class JobRunner {
       },
     });
     this.#pace = new Pace(options.clock);
+    this.#firstCopies = new FirstCopies(options, (sender, signal) => this.#sendFirst(sender, signal));
     this.#removals = new Removals(
       options,
       (job, status) => this.#write(job, status),
@@ -126,6 +130,7 @@ export class JobRunner {
   tick(signal: AbortSignal, at = this.#options.clock.elapsedMs()): void {
     const due: ReplicationJob[] = [];
     this.#pace.keep(this.#options.jobs());
+    this.#firstCopies.tick(this.#withPendingVolumes(), signal);
     for (const job of this.#options.jobs()) {
       const { name } = job.metadata;
       const isRunning = this.#tasks.isRunning(name);
@@ -187,6 +192,25 @@ export class JobRunner {
     return nodeName === this.#options.node && lastNodeName === nodeName && volumes.length > 0 ? guest : undefined;
   }
 
+  #withPendingVolumes(): Sender[] {
+    return this.#options.jobs().flatMap((job) => {
+      const guest = job.spec.suspend || targetOf(job) === this.#options.node ? undefined : this.#sourceOf(job);
+      return guest && pendingVolumes(guest).size > 0 && this.#isOurs(job) ? this.#senderOf(job, guest) : [];
+    });
+  }
+
+  #senderOf(job: ReplicationJob, guest: Guest): Sender {
+    const { node, volumes } = this.#options;
+    return { job, guest, volumes: volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === node) };
+  }
+
+  /** The guest does not have the volume, so it is not quiesced. */
+  async #sendFirst(sender: Sender, signal: AbortSignal): Promise<ReplicationResult> {
+    const parts = await this.#options.parts(targetOf(sender.job), sender.guest);
+    const request = { ...this.#requestOf(sender, { isLast: false, skipsUnchanged: false }), sparesGuest: true };
+    return replicate(request, { ...parts, clock: this.#options.clock, record: async () => undefined }, signal);
+  }
+
   #start(job: ReplicationJob, guest: Guest, lock: GuestLock, kind: TransferKind, onRecorded?: () => void) {
     const slot = this.#options.slots.tryTake(kind);
     const isLast = kind === "Final";
@@ -202,6 +226,7 @@ export class JobRunner {
 
   /** Resolves when no run is under way; to be called after the signal aborted. */
   async idle(): Promise<void> {
+    await this.#firstCopies.idle();
     await this.#tasks.idle();
   }
 
@@ -220,6 +245,7 @@ export class JobRunner {
       .filter(({ spec, status }) => spec.guestName === guest.metadata.name && status?.jobId === request.job);
     // If two jobs have the same id, the owner of the copies is unknown.
     if (twins.length > 0) throw new QuorateError("JobIdNotUnique", sharedId(request.job));
+    if (job !== undefined) await this.#firstCopies.makeWay(job, request.volumes);
     const { jobs, ...surroundings } = this.#surroundings(guest);
     const ofJob =
       job === undefined
@@ -269,7 +295,7 @@ export class JobRunner {
 
   #isDue(job: ReplicationJob): boolean {
     if (job.status?.sourceNodeName !== this.#options.node || targetOf(job) === this.#options.node) return false;
-    const isPaced = this.#pace.isDue(job, this.#options.guest(job.spec.guestName));
+    const isPaced = this.#firstCopies.isDue(job) || this.#pace.isDue(job, this.#options.guest(job.spec.guestName));
     return (isPaced || (!this.#isOutdated(job) && (isAskedFor(job) || this.#isOnTime(job)))) && this.#isOurs(job);
   }
 
@@ -302,10 +328,12 @@ export class JobRunner {
     const { clock, log, namespace } = this.#options;
     const { name, uid } = job.metadata;
     const startedMs = clock.wallMs();
+    const isAwaited = how.isLast || this.#firstCopies.isDue(job);
+    const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), how.isLast);
     const base = running(job, startedMs);
     // Somebody waits for this run, or it is the job's first: from now on there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || how.isLast);
+    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || isAwaited);
     if (isAnnounced) await this.#write(job, base);
     const display = new RunDisplay(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
@@ -314,7 +342,8 @@ export class JobRunner {
     let result: ReplicationResult;
     try {
       const parts = await this.#options.parts(targetOf(job), guest);
-      const request = this.#requestOf(job, guest, how);
+      const request = this.#requestOf({ job, guest, volumes }, how);
+      await this.#firstCopies.makeWay(job, volumes);
       result = await replicate(
         request,
         {
@@ -325,7 +354,7 @@ export class JobRunner {
             await display.end();
             if (isQuiet && !display.wasShown) return;
             const status = succeeded(job, base, { startedMs, finishedMs: clock.wallMs() }, success);
-            written = withLog(status, lines);
+            written = withLog(status, [...lines, ...notes]);
             await this.#write(job, written);
             how.onRecorded?.();
           },
@@ -354,17 +383,17 @@ export class JobRunner {
       log.warn({ ...run, reason: result.reason }, result.message);
       outcome = failed(job, base, { startedMs, finishedMs: clock.wallMs() }, result);
     }
-    outcome = withLog(outcome, result.log);
+    outcome = withLog(outcome, [...result.log, ...notes]);
     // The clean-up after a good run has seldom anything to say.
     if (!isDeepStrictEqual(outcome, written)) await this.#write(job, outcome);
   }
 
-  #requestOf(job: ReplicationJob, guest: Guest, { isLast, skipsUnchanged }: How): ReplicationRequest {
+  #requestOf({ job, guest, volumes }: Sender, { isLast, skipsUnchanged }: Omit<How, "onRecorded">): ReplicationRequest {
     const { bandwidth, intervalSeconds } = job.spec;
     return {
       job: job.status?.jobId ?? "",
       target: targetOf(job),
-      volumes: this.#options.volumes(guest).filter(({ volume }) => nodeOfDisk(guest, volume) === this.#options.node),
+      volumes,
       ...(bandwidth === undefined || isLast ? {} : { bytesPerSecond: bytesOf(bandwidth) }),
       retention: retentionOf(job),
       settings: job.spec,

@@ -35,6 +35,11 @@ export function targetOf(job: ReplicationJob): string {
   return job.status?.targetNodeName ?? job.spec.targetNodeName;
 }
 
+/** The copy on the job's present target, as of its last recorded run. */
+export function copyOnTarget(job: ReplicationJob): NonNullable<Owned["copies"]>[number] | undefined {
+  return job.status?.copies?.find(({ nodeName }) => nodeName === targetOf(job));
+}
+
 /** The nodes that have, or may get, a copy from one of these jobs. */
 export function nodesOf(jobs: readonly ReplicationJob[]): string[] {
   return [
@@ -87,8 +92,7 @@ export function correction(job: ReplicationJob): Record<string, unknown> {
 
 function aboutTarget(job: ReplicationJob): Owned {
   const { status } = job;
-  const target = targetOf(job);
-  const copy = status?.copies?.find(({ nodeName: node }) => node === target);
+  const copy = copyOnTarget(job);
   if (copy === undefined) return {};
   if (copy.snapshotName !== status?.snapshot?.name)
     return { lastSyncTime: copy.creationTime, snapshot: { name: copy.snapshotName, creationTime: copy.creationTime } };

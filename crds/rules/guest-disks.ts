@@ -91,6 +91,11 @@ export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
   return new Set(status?.volumes?.flatMap(({ name, unused }) => (unused === true ? name : [])));
 }
 
+/** The names of the volumes that a running machine gets only when its copies have them. Until then, no failover depends on them. */
+export function pendingVolumes(guest: Guest): ReadonlySet<string> {
+  return unusedVolumes(guest);
+}
+
 /** Without the name of any volume, the annotation says only that the guest had disks. */
 function namedByPerson({ metadata, spec }: Guest): string[] | undefined {
   const names = metadata.annotations?.[PROVISIONED_ANNOTATION]?.split(",").map((name) => name.trim()) ?? [];

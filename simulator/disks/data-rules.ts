@@ -11,6 +11,7 @@
  * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
  * - data.last-holder-removed: an agent removed records that no other disk has.
  * - data.plugged-early: a running guest got a volume that a job has not copied, or that a failover would create empty.
+ * - data.held-back: a job misses its interval while it sends a volume that the guest has yet to get.
  * - data.not-sent: after an orderly end, a healthy target lacks the last records.
  */
 import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
@@ -30,6 +31,7 @@ import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
+import { heldBack } from "./held-back.ts";
 import type { Pool } from "./pool.ts";
 import { type Content, includes, missingSpan, numberOf } from "./records.ts";
 import { TrueReports } from "./true-reports.ts";
@@ -86,6 +88,8 @@ export class DataRules implements DiskObserver {
       this.#requireRunning(guest);
       const wrong = this.#reports.wrong(guest);
       if (wrong !== undefined) this.#violated("data.wrong-report", guest.name, wrong);
+      const late = heldBack(guest, this.#world, this.health);
+      if (late !== undefined) this.#violated("data.held-back", guest.name, late);
       const end = this.#ends.get(guest);
       if (end !== undefined && this.#world.time.now - end.at >= SOON_MS) this.#requireSent(guest, end);
     }
@@ -268,7 +272,7 @@ export class DataRules implements DiskObserver {
       const hasJob = jobs.some(
         ({ spec, status }) => spec.guestName === guest.name && status?.targetNodeName === target,
       );
-      const isWell = this.health.serves(target, ms) && this.health.transfers(target, ms);
+      const isWell = this.health.serves(target, ms) && this.health.getsDifferences(target, ms);
       if (!hasJob || !isWell || this.health.isCut(target, ms)) continue;
       const has = disks.pool(target).startable(guest.volumes)?.content;
       // A restore may have followed the end.

@@ -27,6 +27,8 @@ export class Health {
       note(`member ${name}`, !goesDown && !network.isUneven && this.#world.isMember(name));
       note(`pool ${name}`, disks.pool(name).state === "Available");
       note(`link ${name}`, !disks.transfers.cut.has(name) && !disks.transfers.slow.has(name));
+      const isSlow = disks.transfers.slow.has(name) && !disks.transfers.slowWhenFull.has(name);
+      note(`differences ${name}`, !disks.transfers.cut.has(name) && !isSlow);
       const isApart = (other: string) =>
         !disks.transfers.cut.has(other) &&
         !this.#world.host(other).link.state.cut &&
@@ -53,6 +55,11 @@ export class Health {
   /** Its network for copies has worked at full speed for so long. */
   transfers(node: string, ms: number): boolean {
     return this.#isWell(`link ${node}`, ms);
+  }
+
+  /** As `transfers`, but full streams may be slow. */
+  getsDifferences(node: string, ms: number): boolean {
+    return this.#isWell(`differences ${node}`, ms);
   }
 
   /** Within this time, it could not send to some host that others could reach. */

@@ -9,6 +9,7 @@ import {
   type Streams,
   type TransferServer,
 } from "../../agent/replication/transfer/index.ts";
+import type { VolumeId } from "../../agent/storage/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Process } from "../process.ts";
 import type { PoolAccess } from "./pool-access.ts";
@@ -44,7 +45,7 @@ export class Transfers {
   /** By host: when a stream from it was last held up by a slow link, in virtual milliseconds. */
   readonly heldUpAt = new Map<string, number>();
   /** Those under way, and those whose receiver has died. */
-  readonly streams = new Set<{ vmid: number; from: string; to: string; receiver: Process }>();
+  readonly streams = new Set<VolumeId & { from: string; to: string; receiver: Process; since: number }>();
   readonly #servers = new Map<string, Server>();
   readonly #linked: (one: string, other: string) => boolean;
 
@@ -72,7 +73,7 @@ export class Transfers {
     return targetOf(
       (...asked) => this.#ask(access, node, server, ...asked),
       (stream) => async (receiver, stopped) => {
-        const running = { vmid: stream.volume.vmid, from: access.pool.node, to: node, receiver };
+        const running = { ...stream.volume, from: access.pool.node, to: node, receiver, since: access.agent.time.now };
         this.streams.add(running);
         await this.#sending(access, node)(stream)(receiver, stopped).finally(() => this.streams.delete(running));
       },

@@ -13,9 +13,9 @@ const add = op("volume.add");
 const migrate = (target, mode = "live") => op("service.move", { target, mode });
 
 /** @returns the starts, live migrations and attached volumes after the first start. A start with older data is a failover */
-async function play(steps, end, targets = ["node2"]) {
+async function play(steps, end, targets = ["node2"], job = {}) {
   const node = { power: true, network: true };
-  const jobs = Object.fromEntries(targets.map((target) => [target, { schedule: "daily" }]));
+  const jobs = Object.fromEntries(targets.map((target) => [target, { schedule: "daily", ...job }]));
   const machine = { node: "node1", machine: true, hot_plug: true, volumes: 1, jobs };
   const ordered = Object.entries(steps).sort(([a], [b]) => a - b);
   const events = await simulate(
@@ -48,10 +48,22 @@ test("a volume waits for its copy, and a failover meanwhile creates it", async (
 
 test("a shutdown sends the last difference to a copy that lacks the new volume", async () => {
   const steps = {
-    40: [link("node2", { seconds: 20, only_full: true }), add],
-    43: { op: "node.shutdown", node: "node1" },
+    40: [link("node2", { seconds: 900, only_full: true }), add],
+    50: { op: "node.shutdown", node: "node1" },
   };
-  assert.deepEqual(await play(steps, 110), ["start node2"]);
+  assert.deepEqual(await play(steps, 140), ["start node2"]);
+});
+
+test("a job keeps its interval during the first copy of a volume", async () => {
+  const steps = { 30: [link("node2", { seconds: 50, only_full: true }), add] };
+  assert.deepEqual(await play(steps, 95, ["node2"], { interval: 10 }), ["disk-1 node1"]);
+});
+
+test("a copy of a volume that a failover has recreated is replaced", async () => {
+  const run = (target) => op("job.run", { target });
+  const steps = { 20: [link("node2", { seconds: 900, only_full: true }), add], 30: run("node3"), 35: run("node2") };
+  const later = { 40: power("node1", false), 41: link("node2"), 75: migrate("node3") };
+  assert.deepEqual(await play({ ...steps, ...later }, 100, ["node2", "node3"]), ["failover node2", "resume node3"]);
 });
 
 for (const mode of LONG ? ["live", "restart"] : ["live"])

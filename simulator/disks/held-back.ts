@@ -1,0 +1,30 @@
+/** Finds a job that misses its interval while it sends a volume that its running machine has yet to get. */
+import { GUESTS, HA_RESOURCES, isActiveJob, REPLICATION_JOBS } from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Stage } from "../stage.ts";
+import type { Writer } from "./disks.ts";
+import type { Health } from "./health.ts";
+import { missingSpan } from "./records.ts";
+
+/** Allowed beyond the job's interval. */
+const LATE_MS = 25_000;
+
+export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, health: Health) {
+  const key = { namespace: NAMESPACE, name: guest.name };
+  for (const { vmid, volume, from, to, since } of disks.transfers.streams) {
+    const isAwaited = !guest.removed.has(volume) && !guest.volumes.some((id) => id.volume === volume);
+    if (!isAwaited || disks.writerOf(vmid, from) !== guest || !guests.runsOn(guest.name, from)) continue;
+    // The target of a migration gets no runs.
+    const isMoving = api.peek(HA_RESOURCES, key)?.status?.targetNodeName === to;
+    if (isMoving || api.peek(GUESTS, key)?.spec.machine?.hotPlug !== "Enabled") continue;
+    const job = api
+      .all(REPLICATION_JOBS)
+      .find((each) => each.spec.guestName === guest.name && each.status?.targetNodeName === to && isActiveJob(each));
+    const ms = (job?.spec.intervalSeconds ?? Infinity) * 1000 + LATE_MS;
+    const copy = disks.pool(to).startable(guest.volumes);
+    if (copy === undefined || time.now - since <= ms || !health.getsDifferences(to, ms)) continue;
+    const lostMs = missingSpan(copy.content, guest.newest);
+    if (lostMs > ms && health.serves(from, ms) && health.serves(to, ms)) return { node: to, volume, lostMs };
+  }
+  return undefined;
+}
