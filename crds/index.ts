@@ -121,7 +121,9 @@ export { FENCE_ANNOTATION, type FenceRequest, formatFenceRequest, parseFenceRequ
 export {
   awaitsImport,
   awaitsSource,
+  detachedOn,
   hadDisks,
+  isDetachedElsewhere,
   isNewestOn,
   isNewVolume,
   newVolumes,

@@ -4087,6 +4087,11 @@ export interface GuestVolumeStatus {
    * True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
    */
   unused?: boolean;
+  /**
+   * True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts without it
+   * on other nodes than lastNodeName.
+   */
+  detached?: boolean;
 }
 
 /**

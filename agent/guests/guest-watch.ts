@@ -419,7 +419,13 @@ function volumesAtStart(guest: Guest): Pick<GuestStatus, "volumes"> {
   const given = volumesOf(guest).map(({ name, storageName, size }): GuestVolumeStatus => {
     const { lastNodeName: _, ...before } = known.find((volume) => volume.name === name) ?? { name };
     // Left out, the value of another node's field manager would stay.
-    return { storageName, size, ...before, ...(before.unused && { unused: false }) };
+    return {
+      storageName,
+      size,
+      ...before,
+      ...(before.unused && { unused: false }),
+      ...(before.detached && { detached: false }),
+    };
   });
   const others = known
     .filter(({ name }) => !given.some((volume) => volume.name === name))

@@ -1,5 +1,5 @@
 /** Turns the states of a guest's volumes on this node into the entries of its DiskInventory. Pure. */
-import { type DiskReport, type Guest, nodeOfDisk, unusedVolumes, volumesOf } from "../../crds/index.ts";
+import { type DiskReport, type Guest, nodeOfDisk, pendingVolumes, volumesOf } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { type HandoverRecord, newestCompleteSet } from "../replication/index.ts";
 import { isOwnerId, latestSet, mirrorEpochOn, type Stamp, type Version, type VolumeState } from "../storage/index.ts";
@@ -37,17 +37,17 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
   });
 }
 
-/** The copies from which the guest would start. An unused volume follows the others, and never holds them back. */
+/** The copies from which the guest would start. A pending volume follows the others, and never holds them back. */
 function startSet(copies: readonly VolumeState[], guest: Guest | undefined): VolumeState[] {
   if (guest === undefined) return [];
   const replicated = copies.filter(({ id }) =>
     volumesOf(guest).some(({ name, replicate }) => replicate && name === id.volume),
   );
-  const unused = unusedVolumes(guest);
-  if (unused.size === 0) return replicated;
-  const set = newestCompleteSet(replicated.filter(({ id }) => !unused.has(id.volume)));
+  const pending = pendingVolumes(guest);
+  if (pending.size === 0) return replicated;
+  const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));
   return replicated.filter(
-    ({ id, versions }) => !unused.has(id.volume) || versions.some(({ name }) => name === set?.name),
+    ({ id, versions }) => !pending.has(id.volume) || versions.some(({ name }) => name === set?.name),
   );
 }
 

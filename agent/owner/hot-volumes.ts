@@ -2,13 +2,15 @@
  * Adds volumes to running guests, and removes them. Each call takes the steps that are possible, and all state is in the Guest's status and the host's record.
  *
  * A new volume is first recorded as `unused`. Jobs replicate it then, and a failover creates it where it is missing. The guest gets it only when all copies
- * have it and the status says so.
+ * have it and the status says so. The same holds for a `detached` volume that is added again, but a failover leaves that one behind.
  */
 import {
   currentRun,
+  detachedOn,
   type Guest,
   type GuestVolumeStatus,
   type HAResource,
+  isDetachedElsewhere,
   isNewestOn,
   nodeOfDisk,
   type ReplicationJob,
@@ -59,7 +61,7 @@ export class HotVolumes {
 
   /** Call it every few seconds for a guest that runs here. @returns why a change is not in effect */
   async change(name: string, changes: VolumeChanges): Promise<GuestFault | undefined> {
-    const { node, caches, locks, memory } = this.#options;
+    const { node, caches, locks, memory, storages } = this.#options;
     const shown = caches.guest(name);
     if (shown?.status?.nodeName !== node) return undefined;
     const inSpec = volumesOf(shown).map((volume) => volume.name);
@@ -67,9 +69,10 @@ export class HotVolumes {
     // A live migration may have brought an unused volume that its machine cannot get.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
     const remove = changes.remove.filter((volume) => !inSpec.includes(volume));
-    const place = (volume: GuestVolumeStatus) => withLastNode(volume, node, inSpec, changes);
+    const place = (volume: GuestVolumeStatus) =>
+      withLastNode(volume, { node, inSpec, isLocal: storages.of(volume.storageName ?? "")?.shared !== true }, changes);
     if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
-      return undefined;
+      return leftBehind(known);
     // A migration checks the machine and chooses its volumes before it takes the lock.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
     const request = { operation: "VolumeChange" } as const;
@@ -123,13 +126,16 @@ export class HotVolumes {
       if (job !== undefined) return waitsFor(job, volume);
       await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? { ...it, unused: false } : it)));
     }
+    if (detachedOn(known, volume) === node) {
+      // Snapshots have a lineage only if all their volumes record the same run.
+      await this.#stamp(known, volume);
+      const job = this.#jobsFor(known, volume).find((each) => !hasCopy(each, volume));
+      if (job !== undefined) return waitsFor(job, volume);
+      await memory.keepRunning(shown, (all) => all.map((it) => (it.name === volume ? following(it) : it)));
+    }
     const isLocal = storages.of(entryOf(known, volume)?.storageName ?? "")?.shared !== true;
     const elsewhere = [known, shown].find((guest) => isLocal && !isNewestOn(node, guest, volume));
-    if (elsewhere !== undefined)
-      throw new QuorateError(
-        "StaleData",
-        `its newest data are on ${nodeOfDisk(elsewhere, volume)}; add it while the guest runs there`,
-      );
+    if (elsewhere !== undefined) throw new QuorateError("StaleData", whereItsDataAre(elsewhere, volume));
     const entry = entryOf(shown, volume);
     if (entry === undefined || entry.unused === true || entry.lastNodeName === node) return preparing();
     const definition = guestDefinition(known, namespace);
@@ -191,9 +197,13 @@ export class HotVolumes {
     }
   }
 
-  #stamp(guest: Guest, volume: string): Promise<void> {
-    const refs = this.#options.storages.localVolumes(guest).filter((ref) => ref.volume === volume);
-    return stampRun(refs, currentRun(guest), this.#options);
+  async #stamp(guest: Guest, volume: string): Promise<void> {
+    const { storages } = this.#options;
+    const run = currentRun(guest);
+    for (const ref of storages.localVolumes(guest).filter((each) => each.volume === volume)) {
+      const [{ stamp = undefined } = {}] = (await storages.of(ref.storage)?.inspect([ref])) ?? [];
+      if (stamp?.run !== run || stamp?.sequence !== 0) await stampRun([ref], run, this.#options);
+    }
   }
 
   /** The jobs that replicate this volume. */
@@ -208,17 +218,35 @@ export class HotVolumes {
   }
 }
 
-/** A volume that has left the spec stays on this node, and one that is back follows the guest again. @returns the same object if nothing changes */
+/** A volume that has left the spec stays on this node, and one that the guest has follows it. @returns the same object if nothing changes */
 function withLastNode(
   volume: GuestVolumeStatus,
-  node: string,
-  inSpec: readonly string[],
-  { attached, add }: VolumeChanges,
+  { node, inSpec, isLocal }: { node: string; inSpec: readonly string[]; isLocal: boolean },
+  { attached, add, remove }: VolumeChanges,
 ): GuestVolumeStatus {
-  const { lastNodeName, ...rest } = volume;
-  if (!inSpec.includes(volume.name))
-    return lastNodeName === undefined && attached.includes(volume.name) ? { ...rest, lastNodeName: node } : volume;
-  return lastNodeName === node && [...attached, ...add].includes(volume.name) ? rest : volume;
+  const { name, lastNodeName } = volume;
+  if (!inSpec.includes(name)) {
+    if (lastNodeName !== undefined || !attached.includes(name)) return volume;
+    return { ...volume, lastNodeName: node, ...(isLocal && remove.includes(name) && { detached: true }) };
+  }
+  if (lastNodeName !== node || ![...attached, ...add].includes(name)) return volume;
+  if (attached.includes(name) || !isLocal) return following(volume);
+  return volume.detached === true ? volume : { ...volume, detached: true };
+}
+
+/** Left out, the `detached` of another node's field manager would stay. */
+function following({ lastNodeName: _, ...volume }: GuestVolumeStatus): GuestVolumeStatus {
+  return { ...volume, ...(volume.detached && { detached: false }) };
+}
+
+function leftBehind(guest: Guest): GuestFault | undefined {
+  const { name } = guest.spec.volumes?.find((volume) => isDetachedElsewhere(guest, volume.name)) ?? {};
+  if (name === undefined) return undefined;
+  return { reason: "DeviceNotChanged", message: `volume "${name}" is not added: ${whereItsDataAre(guest, name)}` };
+}
+
+function whereItsDataAre(guest: Guest, volume: string): string {
+  return `its newest data are on ${nodeOfDisk(guest, volume)}; move the guest there, or remove the volume from the spec`;
 }
 
 function entryOf({ status }: Guest, volume: string): GuestVolumeStatus | undefined {

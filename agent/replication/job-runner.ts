@@ -30,6 +30,7 @@ import {
   targetOf,
   tellsOfAnother,
   withLog,
+  withVolumes,
 } from "./job-status.ts";
 import { Pace } from "./pace.ts";
 import type { Retention } from "./planner.ts";
@@ -330,11 +331,14 @@ export class JobRunner {
     const startedMs = clock.wallMs();
     const isAwaited = how.isLast || this.#firstCopies.isDue(job);
     const { volumes, notes } = this.#firstCopies.begins(this.#senderOf(job, guest), how.isLast);
-    const base = running(job, startedMs);
+    const begun = running(job, startedMs);
+    const base = withVolumes(job, begun, volumes);
     // Somebody waits for this run, or it is the job's first: from now on there may be copies to remove.
     const isAnnounced = base.observedRunNow !== job.status?.observedRunNow || job.status?.lastAttemptTime === undefined;
-    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || isAwaited);
+    const { isQuiet, survey } = this.#pace.begins(job, guest, isAnnounced || isAwaited || base !== begun);
     if (isAnnounced) await this.#write(job, base);
+    // No run waits for an API server that is down.
+    else if (base !== begun && !how.isLast) await this.#write(job, base).catch(() => undefined);
     const display = new RunDisplay(clock, isAnnounced, (progress) =>
       this.#write(job, progress === undefined ? base : { ...base, progress }),
     );

@@ -113,6 +113,17 @@ export function running(job: ReplicationJob, startedMs: number): Owned {
   };
 }
 
+/**
+ * A run with these volumes began. A machine gets a removed volume back when the status lists it, so that must end before the copy advances without it.
+ * @returns the same object if the target's copy lists no others
+ */
+export function withVolumes(job: ReplicationJob, run: Owned, volumes: readonly { readonly volume: string }[]): Owned {
+  const copy = copyOnTarget(job);
+  const volumeNames = copy?.volumeNames?.filter((name) => volumes.some(({ volume }) => volume === name));
+  if (volumeNames === undefined || volumeNames.length === copy?.volumeNames?.length) return run;
+  return { ...run, copies: (run.copies ?? []).map((each) => (each === copy ? { ...each, volumeNames } : each)) };
+}
+
 /** The run has succeeded. The target's data are from `createdAt`. */
 export function succeeded(
   job: ReplicationJob,

@@ -3,9 +3,9 @@ import {
   isNewestOn,
   MIGRATIONS,
   type Migration,
+  pendingVolumes,
   RECOVERY_POINTS,
   type ReplicationJob,
-  unusedVolumes,
 } from "../../crds/index.ts";
 import type { WatchCache } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -314,7 +314,7 @@ export class NodeReplication {
   async #hasCopy(target: string, guest: Guest): Promise<boolean> {
     const asked = this.#parts(target, guest).then(async (parts) => {
       const copies = await parts.target.describe(this.#options.storages.replicatedVolumes(guest));
-      return copies.every(({ id, exists }) => exists || unusedVolumes(guest).has(id.volume));
+      return copies.every(({ id, exists }) => exists || pendingVolumes(guest).has(id.volume));
     });
     return Promise.race([asked.catch(() => false), this.#options.clock.sleep(ANSWERS_WITHIN_MS).then(() => false)]);
   }

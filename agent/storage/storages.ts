@@ -4,7 +4,7 @@ import {
   type Guest,
   hadDisks,
   newVolumes,
-  unusedVolumes,
+  pendingVolumes,
   volumesOf,
 } from "../../crds/index.ts";
 import { named } from "../../lib/named.ts";
@@ -52,16 +52,16 @@ export class Storages {
 
   /**
    * The guest's volumes on storages that are not shared. Without those that were added since its last start: they have no disk yet. And without those
-   * that begin empty on each node. Unused ones are sent first, so a copy that has a snapshot of the others has it of them too.
+   * that begin empty on each node. Pending ones are sent first, so a copy that has a snapshot of the others has it of them too.
    */
   localVolumes(guest: Guest): GuestVolume[] {
     const { metadata, status } = guest;
     const vmid = status?.vmid;
     if (vmid === undefined || awaitsImport(guest)) return [];
     const fresh = hadDisks(guest) ? newVolumes(guest) : new Set();
-    const unused = unusedVolumes(guest);
+    const pending = pendingVolumes(guest);
     return volumesOf(guest)
-      .toSorted((a, b) => Number(unused.has(b.name)) - Number(unused.has(a.name)))
+      .toSorted((a, b) => Number(pending.has(b.name)) - Number(pending.has(a.name)))
       .filter(
         ({ name, storageName, ifMissing }) =>
           !fresh.has(name) && ifMissing !== "CreateEmpty" && this.of(storageName)?.shared !== true,

@@ -57,6 +57,32 @@ describe("the data of a guest", () => {
   });
 });
 
+describe("a volume whose disk is on another node than the guest ran on", () => {
+  const leftBehind = (entry, { nodeName = "n1", hotPlug = "Enabled", names = ["root", "data"] } = {}) => {
+    const guest = {
+      metadata: { name: "web1" },
+      spec: { machine: { hotPlug }, volumes: names.map((name) => ({ name, storageName: "tank", replicate: true })) },
+      status: {
+        nodeName,
+        lastNodeName: "n1",
+        volumes: [{ name: "root" }, { name: "data", lastNodeName: "n2", ...entry }],
+      },
+    };
+    const places = { cluster, inventories: [], nodes, ranUntil: () => at(55), wallMs: at(55) };
+    return dataOf(web1().resource, guest, jobs, places).leftBehind?.node;
+  };
+
+  it("blocks a failover if the next start needs it", () => {
+    assert.deepEqual([leftBehind({}), leftBehind({ detached: true }, { hotPlug: "Disabled" })], ["n2", "n2"]);
+  });
+
+  it("blocks none if it is removed, unused or detached", () => {
+    assert.equal(leftBehind({}, { names: ["root"] }), undefined);
+    assert.equal(leftBehind({ unused: true }), undefined);
+    for (const nodeName of ["n1", "n2"]) assert.equal(leftBehind({ detached: true }, { nodeName }), undefined);
+  });
+});
+
 describe("a guest on a failed storage", () => {
   const time = (minute) => new Date(at(minute)).toISOString();
   const oldest = (states, ready = { status: "True", lastTransitionTime: time(10) }) => {

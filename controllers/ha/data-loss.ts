@@ -12,6 +12,7 @@ import {
   isGuestOf,
   isHalted,
   nodeOfDisk,
+  pendingVolumes,
   type ReplicationJob,
   UNKNOWN_TIME,
   volumesOf,
@@ -64,10 +65,11 @@ export function dataOf(
 
 /**
  * A volume that was removed, and added again after the guest had left its node. Only that node has all volumes, and a
- * start there would roll the others back.
+ * start there would roll the others back. No start depends on a pending volume.
  */
 function volumeLeftBehind(guest: Guest, isShared: (volume: GuestVolume) => boolean): Data["leftBehind"] {
-  for (const volume of volumesOf(guest)) {
+  const pending = pendingVolumes(guest);
+  for (const volume of volumesOf(guest).filter(({ name }) => !pending.has(name))) {
     const node = nodeOfDisk(guest, volume.name);
     if (
       node !== undefined &&

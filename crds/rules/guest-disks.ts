@@ -14,12 +14,13 @@ export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: stri
 
 /**
  * All volumes of the guest: those of its spec, then its `stateVolumes`. These stay on the storage where they were made. A volume that waits for
- * its source is left out, so it never gets an empty disk, and blocks no start or failover.
+ * its source is left out, so it never gets an empty disk, and blocks no start or failover. So is one that `isDetachedElsewhere`.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
   const { machine, volumes: all = [] } = spec;
-  const volumes = all.some(({ source }) => source) ? all.filter((volume) => !awaitsSource(guest, volume)) : all;
+  const isLeftOut = (volume: GuestVolume) => awaitsSource(guest, volume) || isDetachedElsewhere(guest, volume.name);
+  const volumes = all.some(isLeftOut) ? all.filter((volume) => !isLeftOut(volume)) : all;
   const [first] = volumes;
   const names = Object.values(stateVolumes(machine));
   if (first === undefined || names.length === 0) return volumes;
@@ -93,7 +94,19 @@ export function unusedVolumes({ status }: Guest): ReadonlySet<string> {
 
 /** The names of the volumes that a running machine gets only when its copies have them. Until then, no failover depends on them. */
 export function pendingVolumes(guest: Guest): ReadonlySet<string> {
-  return unusedVolumes(guest);
+  const names = guest.status?.volumes?.map(({ name }) => name) ?? [];
+  return new Set([...unusedVolumes(guest), ...names.filter((name) => detachedOn(guest, name) !== undefined)]);
+}
+
+/** The node with the disk of a volume that a running machine has lost, and has not got again. */
+export function detachedOn({ spec, status }: Guest, volume: string): string | undefined {
+  if (spec.machine?.hotPlug !== "Enabled") return undefined;
+  return status?.volumes?.find(({ name, detached }) => name === volume && detached === true)?.lastNodeName;
+}
+
+export function isDetachedElsewhere(guest: Guest, volume: string): boolean {
+  const node = detachedOn(guest, volume);
+  return node !== undefined && node !== guest.status?.nodeName;
 }
 
 /** Without the name of any volume, the annotation says only that the guest had disks. */

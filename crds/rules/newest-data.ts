@@ -1,7 +1,7 @@
 /** Where the newest data of a guest are. Placement, conditions, the plugin, removals and the agent's check before a start all ask here. Pure. */
 
 import type { ChosenData, Cluster, DiskInventory, DiskReport, Guest, GuestVolume, ReplicationJob } from "../types.ts";
-import { awaitsImport, isNewestOn, newVolumes, uidsOf, unusedVolumes, volumesOf } from "./guest-disks.ts";
+import { awaitsImport, isNewestOn, newVolumes, pendingVolumes, uidsOf, volumesOf } from "./guest-disks.ts";
 import { isInFuture } from "./wrong-clock.ts";
 
 export interface DataSources {
@@ -74,7 +74,7 @@ export function isChosenData(data: NodeData | undefined, chosen: ChosenData): bo
 function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: number | undefined): NodeData {
   const report = sources.inventories.find(({ metadata }) => metadata.name === node)?.status;
   const held = report?.disks === undefined ? copiesOfJobs(node, guest, sources.jobs) : disksOf(guest, report.disks);
-  const [fresh, unused] = [newVolumes(guest), unusedVolumes(guest)];
+  const [fresh, pending] = [newVolumes(guest), pendingVolumes(guest)];
   const older: DiskReport[] = [];
   let isOutdated = false;
   // What other nodes have under the names of its disks are old replicas, so it stays until it has adopted its own.
@@ -86,7 +86,7 @@ function dataOn(node: string, guest: Guest, sources: DataSources, unknownRun: nu
       return { is: "NoStorage", volume };
     const state = report?.storages?.find((each) => each.name === storageName)?.state ?? "Available";
     if (state !== "Available") return { is: "StorageFailed", volume, ...(state === "Full" && { isFull: true }) };
-    if (storage.shared === true || fresh.has(name) || unused.has(name) || volume.ifMissing === "CreateEmpty") continue;
+    if (storage.shared === true || fresh.has(name) || pending.has(name) || volume.ifMissing === "CreateEmpty") continue;
     const disk = held.find((each) => each.volume === name && each.storageName === storageName);
     const isLast = isNewestOn(node, guest, name) && disk?.role !== "Missing";
     if (isLast && (disk?.run ?? Infinity) >= (unknownRun ?? 0)) continue;

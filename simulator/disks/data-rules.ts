@@ -128,15 +128,19 @@ export class DataRules implements DiskObserver {
     const { api, disks } = this.#world;
     this.#world.env("data.plug", { subject: guest.name, node, volume: id.volume });
     const earlier = guest.volumes.filter(({ volume }) => volume !== id.volume);
+    const setsBack = (pool: Pool) => {
+      const [before, after] = [pool.startable(earlier), pool.startable(guest.volumes)];
+      // A run may be under way, with the first of the volumes.
+      const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === pool.node);
+      return before !== undefined && (after === undefined || (after.content !== before.content && !isSending));
+    };
     const lacking = api
       .all(REPLICATION_JOBS)
       .filter(({ metadata, spec }) => spec.guestName === guest.name && metadata.deletionTimestamp === undefined)
       .map(({ status }) => status?.targetNodeName ?? node)
-      .filter((target) => disks.pool(target).startable(earlier) && !disks.pool(target).startable(guest.volumes));
+      .filter((target) => setsBack(disks.pool(target)));
     const entry = this.#guestStatus(guest)?.volumes?.find(({ name }) => name === id.volume);
-    // One that was added again has its old copies.
-    const isNew = disks.pool(node).find(id)?.content === undefined;
-    if ((isNew && lacking.length > 0) || entry === undefined || entry.unused === true)
+    if (lacking.length > 0 || entry === undefined || entry.unused === true)
       this.#violated("data.plugged-early", guest.name, { node, volume: id.volume, lacking, entry });
   }
 

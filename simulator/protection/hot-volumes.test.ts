@@ -66,6 +66,51 @@ test("a copy of a volume that a failover has recreated is replaced", async () =>
   assert.deepEqual(await play({ ...steps, ...later }, 100, ["node2", "node3"]), ["failover node2", "resume node3"]);
 });
 
+const removed = {
+  ...{ 10: add, 24: op("snapshot.take"), 30: op("job.run", { target: "node2" }) },
+  ...{ 36: op("volume.remove"), 60: op("job.run", { target: "node2" }) },
+};
+const addAgain = op("volume.add", { name: "disk-1" });
+
+test("a volume that is added again waits for its copy, and a failover meanwhile leaves it behind", async () => {
+  const steps = { 66: [link("node2", { up: false }), addAgain], 80: power("node1", false), 81: link("node2") };
+  const back = { 115: power("node1", true), 150: migrate("node1") };
+  const expected = ["disk-1 node1", "failover node2", "resume node1", "disk-1 node1"];
+  assert.deepEqual(await play({ ...removed, ...steps, ...back }, 185), expected);
+});
+
+test("a volume that is added again waits for its copy also if the job reports only once a minute", async () => {
+  const steps = {
+    10: add,
+    24: op("snapshot.take"),
+    36: op("volume.remove"),
+    55: [link("node2", { up: false }), addAgain],
+  };
+  assert.deepEqual(await play({ ...steps, 65: link("node2") }, 110, ["node2"], { interval: 5 }), [
+    "disk-1 node1",
+    "disk-1 node1",
+  ]);
+});
+
+if (LONG)
+  test("a volume that is added again fails over once it is attached", async () => {
+    const steps = { ...removed, 66: addAgain, 80: power("node1", false) };
+    assert.deepEqual(await play(steps, 120), ["disk-1 node1", "disk-1 node1", "failover node2"]);
+  });
+
+if (LONG)
+  test("a volume that is added again stays behind in a live migration while it waits for a copy", async () => {
+    const steps = { 60: [op("job.run", { target: "node2" }), op("job.run", { target: "node3" })] };
+    const later = {
+      66: [link("node3", { up: false }), addAgain],
+      75: migrate("node2"),
+      95: link("node3"),
+      110: migrate("node1"),
+    };
+    const expected = ["disk-1 node1", "resume node2", "resume node1", "disk-1 node1"];
+    assert.deepEqual(await play({ ...removed, ...steps, ...later }, 150, ["node2", "node3"]), expected);
+  });
+
 for (const mode of LONG ? ["live", "restart"] : ["live"])
   test(`a volume that waits for a copy travels with a migration (${mode})`, async () => {
     const steps = { 18: [link("node3", { up: false }), add], 25: migrate("node2", mode), 45: link("node3") };

@@ -2701,6 +2701,11 @@ spec:
                       unused:
                         type: boolean
                         description: True while it is replicated before a running machine gets it. A failover creates it if the copy lacks it.
+                      detached:
+                        type: boolean
+                        description: >-
+                          True from its removal from a running machine until the machine gets it again. Meanwhile, the guest starts without it on
+                          other nodes than lastNodeName.
                       sizeBytes:
                         type: integer
                         description: 'Deprecated; remove it: it is not reported.'
