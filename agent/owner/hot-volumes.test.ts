@@ -57,3 +57,41 @@ for (const [name, given, obstacle, done = []] of [
     assert.match(result.obstacle, obstacle);
     assert.deepEqual(result.done, done);
   });
+
+/** A machine on n1 that has `root` and `data`. */
+function running(host, entry = {}) {
+  const detached = [];
+  const memory = new HostMemory(host, "lab");
+  const state = { guest: undefined, cluster: {} };
+  const volumes = new HotVolumes({
+    ...{ host, clock, memory, locks: new GuestLocks(clock), node: "n1", namespace: "lab" },
+    storages: { of: () => undefined },
+    drivers: { hotPlug: () => ({ detach: async (_, volume) => detached.push(volume) }) },
+    caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },
+  });
+  let recorded = [{ name: "root" }, { name: "data", ...entry }];
+  /** Reconciles twice, and updates the status from the host's record in between. */
+  const change = async (generation, names) => {
+    const spec = { resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU", hotPlug: "Enabled" } };
+    let obstacle: unknown;
+    for (const _ of [1, 2]) {
+      state.guest = {
+        metadata: { name: "web1", uid: "u1", generation },
+        spec: { ...spec, volumes: names.map((name) => ({ name, storageName: "tank", size: "1Mi" })) },
+        status: { nodeName: "n1", lastNodeName: "n1", vmid: 100, volumes: recorded },
+      };
+      await memory.keepRunning(state.guest);
+      const remove = names.includes("data") ? [] : ["data"];
+      obstacle = await volumes.change("web1", { attached: ["root", "data"], add: [], remove });
+      recorded = (await memory.complete(state.guest, true)).status.volumes;
+    }
+    return { obstacle, entry: recorded[1] };
+  };
+  return { state, detached, change };
+}
+
+test("a volume that the guest was started with is not unused", async () => {
+  using host = new FakeHost();
+  const { entry } = await running(host, { unused: true }).change(1, ["root", "data"]);
+  assert.deepEqual(entry, { name: "data", unused: false });
+});

@@ -225,6 +225,8 @@ function withLastNode(
   { attached, add, remove }: VolumeChanges,
 ): GuestVolumeStatus {
   const { name, lastNodeName } = volume;
+  // An agent that does not know the field has started the guest with it.
+  if (volume.unused === true && attached.includes(name)) return { ...volume, unused: false };
   if (!inSpec.includes(name)) {
     if (lastNodeName !== undefined || !attached.includes(name)) return volume;
     return { ...volume, lastNodeName: node, ...(isLocal && remove.includes(name) && { detached: true }) };

@@ -216,7 +216,7 @@ describe("a running machine", { skip }, () => {
     ])
       assert.deepEqual(await changes(cold), [[], ["volumes"]]);
     await n1.sh("sed -i s/followsSpec/other/ /run/quorate/started/lab.web1.json");
-    assert.deepEqual(await changes(guest), [undefined, ["volumes"]]);
+    assert.deepEqual(await changes(guest), [[], ["volumes"]]);
   });
 
   test("changes bridge and CD without hotPlug, unless an earlier release has started it", async () => {

@@ -183,7 +183,9 @@ function hasHotPlug({ followsSpec, spec }: Machine): boolean {
 
 /** Their disks need the storages and the Guest's status, so the caller makes these changes. */
 async function volumeChanges({ qmp, record }: Running, guest: Machine): Promise<Outcome> {
-  if (!hasHotPlug(record)) return {};
+  if (record.spec.hotPlug !== "Enabled") return {};
+  if (!hasHotPlug(record))
+    return { volumes: { attached: record.volumes.map(({ volume }) => volume), add: [], remove: [] } };
   const { changes, refusals } = planVolumes(record, guest, await presentDevices(qmp, "volume"));
   return { volumes: changes, obstacle: refusals.map(notChanged)[0] };
 }
