@@ -166,7 +166,8 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   const memory = new HostMemory(host, namespace);
   const isKeptRunning = (name: string) => caches.resource(name)?.spec.state === "Started";
   const volumes = new HotVolumes({ ...options, ...made, caches, memory });
-  const health = new GuestHealth({ namespace, clock, log, drivers, memory, volumes, isKeptRunning });
+  const keepsDevices = (guest: Guest) => memory.keepsDevices(guest, caches.cluster());
+  const health = new GuestHealth({ namespace, clock, log, drivers, memory, volumes, isKeptRunning, keepsDevices });
   const inventory = new Inventory({
     ...options,
     locks,

@@ -9,3 +9,10 @@ export function notReleased(device: string): GuestFault {
   const remedy = "its system needs ACPI hot-plug. If this lasts, stop and start the guest";
   return { reason: "DeviceNotReleased", message: `the guest has not released ${device}; ${remedy}` };
 }
+
+/** See `HostMemory.keepsDevices`. */
+export function keptAfterRestore(device: string): GuestFault {
+  return notChanged(
+    `${device} is not removed: etcd was restored, and the Guest's spec may be from before it was added`,
+  );
+}

@@ -140,6 +140,8 @@ export interface ReconcileOptions {
   readonly image: (name: string) => Promise<string>;
   /** Nobody would start the guest again. So if it has failed, it is reset instead of ended. */
   readonly resetsFailed: boolean;
+  /** No card or interface is removed. See `HostMemory.keepsDevices`. */
+  readonly keepsDevices?: boolean;
 }
 
 /** The guests that a driver finds, or expects, on this host. */

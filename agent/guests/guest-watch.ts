@@ -165,7 +165,7 @@ export class GuestWatch {
       };
       await this.#write(guest, status, { resourceVersion: guest.metadata.resourceVersion });
       this.#intended.add(name);
-      await memory.keep({ ...guest, status: { ...guest.status, ...status } });
+      await memory.keep({ ...guest, status: { ...guest.status, ...status } }, { isStart: true });
       return status.run?.number;
     } catch (error) {
       const { message } = classify(error);

@@ -150,12 +150,12 @@ export class Guests {
   }
 
   /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */
-  async reconcile(guest: GuestDefinition, { resetsFailed = false } = {}): Promise<GuestDetails> {
+  async reconcile(guest: GuestDefinition, { resetsFailed = false, keepsDevices = false } = {}): Promise<GuestDetails> {
     const grow = async (ref: VolumeDefinition) => {
       await storageOf(guest, ref, this.#options.storage).grow(ref, ref.sizeBytes);
     };
     const image = async (name: string) => (this.#options.image ?? imageFile)(name, "Disk");
-    const details = await this.#driver(guest).reconcile?.(guest, { grow, image, resetsFailed });
+    const details = await this.#driver(guest).reconcile?.(guest, { grow, image, resetsFailed, keepsDevices });
     return details ?? { pendingChanges: [], addresses: [] };
   }
 

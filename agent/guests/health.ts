@@ -25,6 +25,8 @@ export interface GuestHealthOptions {
   readonly memory: Pick<HostMemory, "complete" | "hardware">;
   /** See `HotVolumes.change` [none are changed]. */
   readonly volumes?: { change(guest: string, changes: VolumeChanges): Promise<GuestFault | undefined> };
+  /** See `HostMemory.keepsDevices` [no]. */
+  readonly keepsDevices?: (guest: Guest) => Promise<boolean>;
   /** Whether HA starts the guest again when it ends [yes]. */
   readonly isKeptRunning?: (guest: string) => boolean;
 }
@@ -125,7 +127,8 @@ export class GuestHealth {
     const probe = guest.spec.readinessProbe;
     const resetsFailed = this.#options.isKeptRunning?.(guest.metadata.name) === false;
     const definition = guestDefinition(await memory.complete(guest, true), namespace);
-    const details = await drivers.reconcile(definition, { resetsFailed });
+    const keepsDevices = (await this.#options.keepsDevices?.(guest)) === true;
+    const details = await drivers.reconcile(definition, { resetsFailed, keepsDevices });
     run.details = details;
     const { hardware, volumes } = details;
     if (volumes !== undefined) void this.#changeVolumes(guest.metadata.name, volumes, run);

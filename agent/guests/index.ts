@@ -3,7 +3,7 @@
 export type { ConsoleAccess, Execution } from "./console-access.ts";
 export { lxcVersion } from "./container/index.ts";
 export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
-export { notChanged, notReleased } from "./device-faults.ts";
+export { keptAfterRestore, notChanged, notReleased } from "./device-faults.ts";
 export type {
   Disk,
   GuestDefinition,

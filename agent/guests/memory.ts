@@ -1,4 +1,13 @@
-import { type DiskRemoval, type Guest, type GuestVolumeStatus, templateRecord, volumesOf } from "../../crds/index.ts";
+import {
+  type Cluster,
+  type DiskRemoval,
+  findCondition,
+  type Guest,
+  type GuestVolumeStatus,
+  STORE_WENT_BACK,
+  templateRecord,
+  volumesOf,
+} from "../../crds/index.ts";
 import type { Host } from "../host/index.ts";
 import { count, KeyedMutex, list, optional, PATHS, record, StateFile, text } from "../runtime/index.ts";
 import { HardwareRecords } from "./hardware-records.ts";
@@ -16,11 +25,17 @@ export interface GuestMemory {
   readonly volumes?: readonly GuestVolumeStatus[];
   /** See `templateRecord`. */
   readonly template?: string;
+  /** The highest `metadata.generation` of the first of `uids` since the guest's last start here. */
+  readonly generation?: number;
 }
 
 /** A damaged record is replaced from the Guest's status. The disks carry their guest's uid themselves. */
 const RECORD = new StateFile<GuestMemory>(record({ guest: text, vmid: count, uids: list(text) }), { use: undefined });
-const DETAILS = record({ volumes: optional(list(record({ name: text }))), template: optional(text) });
+const DETAILS = record({
+  volumes: optional(list(record({ name: text }))),
+  template: optional(text),
+  generation: optional(count),
+});
 
 /** The vmid is what finds the disks, so a record whose other fields are invalid still counts. */
 async function read(host: Host, path: string): Promise<GuestMemory | undefined> {
@@ -81,9 +96,11 @@ export class HostMemory {
   }
 
   /** Writes what the Guest says, if that is new. */
-  async keep(guest: Guest): Promise<void> {
+  async keep(guest: Guest, { isStart = false } = {}): Promise<void> {
     await this.hardware.keep(guest);
-    const memory = memoryOf(guest);
+    const generation = Math.max(guest.metadata.generation ?? 0, isStart ? 0 : await this.#generation(guest));
+    const said = memoryOf(guest);
+    const memory = said && { ...said, ...(generation > 0 && { generation }) };
     if (memory === undefined || JSON.stringify(memory) === JSON.stringify(await this.#read(memory.guest))) return;
     await remember(this.#host, this.#namespace, memory);
     this.#known.set(memory.guest, memory);
@@ -129,6 +146,17 @@ export class HostMemory {
     const known = volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
     const hardware = await this.hardware.of(known);
     return hardware === undefined ? known : { ...known, status: { ...known.status, hardware } };
+  }
+
+  /** After a restore of etcd, the spec may be from before a hot-plug. Then the running guest must lose no device. */
+  async keepsDevices(guest: Guest, cluster: Cluster | undefined): Promise<boolean> {
+    if (findCondition(cluster, STORE_WENT_BACK)?.status === "True") return true;
+    return (guest.metadata.generation ?? 0) < (await this.#generation(guest));
+  }
+
+  async #generation({ metadata: { name, uid } }: Guest): Promise<number> {
+    const memory = await this.#read(name);
+    return memory?.uids[0] === uid ? (memory?.generation ?? 0) : 0;
   }
 
   /** The name of a guest may be used again. Then its vmid or its uid is another one. */

@@ -36,7 +36,7 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
   const { reason, message } = await new HotVolumes({
     ...{ host, clock, locks, memory, storages, node: "n1", namespace: "lab", log: pino({ enabled: false }) },
     drivers: { provision },
-    caches: { guest: () => guest, record: () => undefined, jobs: () => [job] },
+    caches: { guest: () => guest, record: () => undefined, jobs: () => [job], cluster },
   }).change("web1", { attached: ["root"], add: ["data"], remove: [] });
   assert.deepEqual((await memory.complete(guest, true)).status.volumes, guest.status.volumes);
   return { obstacle: `${reason}: ${message}`, done };
@@ -94,4 +94,23 @@ test("a volume that the guest was started with is not unused", async () => {
   using host = new FakeHost();
   const { entry } = await running(host, { unused: true }).change(1, ["root", "data"]);
   assert.deepEqual(entry, { name: "data", unused: false });
+});
+
+test("a volume is not removed for a spec that is older than one that the guest has run with", async () => {
+  using host = new FakeHost();
+  const { detached, change } = running(host);
+  await change(5, ["root", "data"]);
+  const { obstacle, entry } = await change(4, ["root"]);
+  assert.match(obstacle.message, /"data" is not removed: etcd was restored/);
+  assert.deepEqual([detached, entry], [[], { name: "data" }]);
+  await change(6, ["root"]);
+  assert.deepEqual(detached, ["data"]);
+});
+
+test("a volume is not removed while StoreWentBack holds", async () => {
+  using host = new FakeHost();
+  const { state, detached, change } = running(host);
+  state.cluster = { status: { conditions: [{ type: "StoreWentBack", status: "True" }] } };
+  await change(1, ["root"]);
+  assert.deepEqual(detached, []);
 });

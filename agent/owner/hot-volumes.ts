@@ -5,6 +5,7 @@
  * have it and the status says so. The same holds for a `detached` volume that is added again, but a failover leaves that one behind.
  */
 import {
+  type Cluster,
   currentRun,
   detachedOn,
   type Guest,
@@ -24,6 +25,7 @@ import {
   type Guests,
   guestDefinition,
   type HostMemory,
+  keptAfterRestore,
   notChanged,
   notReleased,
   storageOf,
@@ -44,6 +46,7 @@ export interface HotVolumesOptions extends StartDisksOptions {
   readonly locks: GuestLocks;
   readonly memory: HostMemory;
   readonly caches: {
+    cluster(): Cluster | undefined;
     guest(name: string): Guest | undefined;
     record(name: string): HAResource["status"];
     jobs(): readonly ReplicationJob[];
@@ -68,11 +71,18 @@ export class HotVolumes {
     const known = await memory.complete(shown, true);
     // A live migration may have brought an unused volume that its machine cannot get.
     const add = inSpec.filter((volume) => changes.add.includes(volume) || unusedVolumes(known).has(volume));
-    const remove = changes.remove.filter((volume) => !inSpec.includes(volume));
+    const kept = (await memory.keepsDevices(shown, caches.cluster())) ? changes.attached : [];
+    const wanted = [...inSpec, ...kept];
+    const remove = changes.remove.filter((volume) => !wanted.includes(volume));
+    const held = changes.remove.find((volume) => kept.includes(volume) && !inSpec.includes(volume));
     const place = (volume: GuestVolumeStatus) =>
-      withLastNode(volume, { node, inSpec, isLocal: storages.of(volume.storageName ?? "")?.shared !== true }, changes);
+      withLastNode(
+        volume,
+        { node, inSpec: wanted, isLocal: storages.of(volume.storageName ?? "")?.shared !== true },
+        changes,
+      );
     if (add.length + remove.length === 0 && (known.status?.volumes ?? []).every((each) => place(each) === each))
-      return leftBehind(known);
+      return held === undefined ? leftBehind(known) : keptAfterRestore(`volume "${held}"`);
     // A migration checks the machine and chooses its volumes before it takes the lock.
     if ((caches.record(name)?.targetNodeName ?? node) !== node) return preparing(`${name} is being migrated`);
     const request = { operation: "VolumeChange" } as const;

@@ -5,7 +5,7 @@
 import type { GuestContainerNetwork } from "../../../crds/index.ts";
 import { classify } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { notChanged } from "../device-faults.ts";
+import { keptAfterRestore, notChanged } from "../device-faults.ts";
 import type { GuestFault } from "../driver.ts";
 import { replug, requireBridge, unplug } from "../machine/index.ts";
 import { invalid, tapName } from "../names.ts";
@@ -28,10 +28,14 @@ export async function changeInterfaces(
   host: Host,
   before: Started,
   guest: Container,
+  keepsDevices = false,
 ): Promise<{ started: Started; obstacle?: GuestFault | undefined }> {
   const { interfacesAtStart: atStart } = before;
   if (atStart === undefined) return { started: before };
-  const wanted = guest.spec.networks ?? [];
+  const inSpec = guest.spec.networks ?? [];
+  const lacking = (before.guest.spec.networks ?? []).filter(({ name }) => !inSpec.some((each) => each.name === name));
+  const held = keepsDevices ? lacking : [];
+  const wanted = [...inSpec, ...held];
   const exists = (number: number) => host.folders.isThere(`/sys/class/net/${tapName(guest.vmid, number)}`);
   const had = (before.guest.spec.networks ?? []).map((network, i) => ({
     network,
@@ -45,7 +49,7 @@ export async function changeInterfaces(
   for (const number of new Set([...Array(atStart).keys(), ...had.map((each) => each.number)]))
     if (isFree(number) && (await exists(number))) await unplug(host, [{ device: tapName(guest.vmid, number) }]);
   let started = kept.length === had.length ? before : await save(host, recordWith(before, guest, kept));
-  let obstacle: GuestFault | undefined;
+  let obstacle: GuestFault | undefined = held[0] && keptAfterRestore(`network "${held[0].name}"`);
   for (const network of wanted.filter(({ name }) => !kept.some((each) => each.network.name === name))) {
     let number = atStart;
     while (!isFree(number)) number++;

@@ -36,14 +36,14 @@ export class Reconciler {
     this.#limits.forget(key);
   }
 
-  async reconcile(guest: Container, { grow }: ReconcileOptions): Promise<GuestDetails> {
+  async reconcile(guest: Container, { grow, keepsDevices }: ReconcileOptions): Promise<GuestDetails> {
     let started = await readStarted(this.#host, guest);
     if (started === undefined) return { pendingChanges: [], addresses: [] };
     if (guest.hasLimits && !started.guest.hasLimits) {
       started = { ...started, guest: { ...started.guest, hasLimits: true } };
       await writeStarted(this.#host, started);
     }
-    const changed = await changeInterfaces(this.#host, started, guest);
+    const changed = await changeInterfaces(this.#host, started, guest, keepsDevices);
     if (changed.started !== started) this.#seen.delete(guestId(guest));
     started = changed.started;
     const limits = started.guest.hasLimits && (await this.#limits.apply(guest, vethsOf(started.guest)));

@@ -2,7 +2,7 @@ import type { GuestCDDrive } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { classify, QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
-import { notChanged, notReleased } from "../device-faults.ts";
+import { keptAfterRestore, notChanged, notReleased } from "../device-faults.ts";
 import type { Disk, GuestFault, GuestKey, GuestProcess, HotPlug, ReconcileOptions, VolumeChanges } from "../driver.ts";
 import {
   type Changes,
@@ -59,7 +59,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
     this.#limits.forget(key);
   }
 
-  async apply(guest: Machine, image: ReconcileOptions["image"]): Promise<Changes> {
+  async apply(guest: Machine, { image, keepsDevices = false }: ReconcileOptions): Promise<Changes> {
     const { host, whenUndisturbed } = this.#parts;
     let record = await readStarted(host, guest);
     if (record === undefined || !hasWork(record, guest)) {
@@ -73,7 +73,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       record = await readStarted(host, guest);
       if (record === undefined) return;
       const machine = this.#running(guest, record);
-      const devices = record.followsSpec ? await this.#changeDevices(machine, guest, paths) : {};
+      const devices = record.followsSpec ? await this.#changeDevices(machine, guest, paths, keepsDevices) : {};
       const limits = await this.#limit(machine, guest);
       const { volumes, obstacle } = await volumeChanges(machine, guest);
       this.#outcomes.set(guestId(guest), { ...devices, volumes, obstacle: devices.obstacle ?? obstacle ?? limits });
@@ -144,6 +144,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
     machine: Running,
     guest: Machine,
     paths: ReadonlyMap<string, Promise<string>>,
+    keepsDevices: boolean,
   ): Promise<Outcome> {
     const now = this.#parts.clock.elapsedMs();
     const { networks = [], cdDrives } = guest.spec;
@@ -161,6 +162,7 @@ export class LiveChanges implements HotPlug<MachineSpec> {
       for (const { name } of machine.record.spec.networks ?? []) {
         if (networks.some((network) => network.name === name)) continue;
         if (!present.includes(name)) await attempt(`network "${name}" is not removed`, dropCard(machine, name));
+        else if (keepsDevices) held ??= keptAfterRestore(`network "${name}"`);
         else if (await askForCard(machine, name)) held ??= notReleased(`the card of network "${name}"`);
       }
       for (const network of networks.filter(({ name }) => !present.includes(name)))

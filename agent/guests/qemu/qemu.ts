@@ -147,8 +147,8 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     await removeStarted(this.host, guest);
   }
 
-  protected override change(guest: Machine, { image }: ReconcileOptions): Promise<Changes> {
-    return this.hotPlug.apply(guest, image);
+  protected override change(guest: Machine, options: ReconcileOptions): Promise<Changes> {
+    return this.hotPlug.apply(guest, options);
   }
 
   protected inspect(guest: Machine): Promise<Inspection> {
