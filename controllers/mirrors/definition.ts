@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
-  awaitsSource,
   backedUpVolumes,
   bytesOf,
   type ClusterPeer,
@@ -11,12 +10,14 @@ import {
   type HAResource,
   instanceIdOf,
   isActiveJob,
+  isDetachedElsewhere,
   type MirroredDefinition,
   type MirroredVolume,
   macAddressFor,
   type PeerPrivilege,
   parseRequest,
   type ReplicationJob,
+  wasNeverUsed,
 } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 
@@ -26,7 +27,7 @@ const PORTABLE = {
   volume: ["name", "storageName", "size", "bootOrder", "bus", "mountPath", "replicate", "ifMissing"],
   machine: [
     ...["driver", "kernel", "initrd", "commandLine", "networks", "firmware", "secureBoot", "tpm", "stateGeneration"],
-    ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml"],
+    ...["operatingSystem", "cpuModel", "machineType", "uuid", "freezeTimeoutSeconds", "agent", "xml", "hotPlug"],
   ],
   // Only somebody who may read a Secret may name it. What these gave is on the disks.
   cloudInit: ["user", "sshKeys", "nameservers"],
@@ -83,8 +84,10 @@ export function describe(
   const jobs = allJobs
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
-  // The peer would create an empty disk for it.
-  const volumes = spec.volumes?.filter((volume) => !awaitsSource(guest, volume));
+  // The peer would create empty disks for these.
+  const volumes = spec.volumes?.filter(
+    ({ name, source }) => !(source && wasNeverUsed(guest, name)) && !isDetachedElsewhere(guest, name),
+  );
   const definition = {
     labels: metadata.labels,
     // A hardware address that is not in the spec depends on the namespace and the vmid.
@@ -153,7 +156,9 @@ export function accepted(text: string, peer: ClusterPeer, local: GuestSpec | und
 /** The local spec with what the peer has changed. What does not travel stays. */
 export function merged(local: GuestSpec, theirs: GuestSpec): GuestSpec {
   const { machine, container, volumes = [] } = theirs;
-  const { cloudInit: _, ...ownMachine } = omitted(local.machine ?? {}, PORTABLE.machine) as { cloudInit?: unknown };
+  // An older peer does not return `hotPlug`.
+  const replaced = [...PORTABLE.machine.filter((name) => name !== "hotPlug"), "cloudInit"];
+  const ownMachine = omitted(local.machine ?? {}, replaced);
   const references = omitted(local.machine?.cloudInit ?? {}, PORTABLE.cloudInit);
   const cloudInit = machine?.cloudInit && { ...references, ...machine.cloudInit };
   const mergedVolume = (volume: (typeof volumes)[number]) => {

@@ -89,6 +89,23 @@ describe("a definition from the peer", () => {
     );
   });
 
+  it("has a volume with a source only when the guest has had it", () => {
+    const web = guest({ volumes: [ROOT, { ...ROOT, name: "old", source: { snapshotName: "s", volumeName: "root" } }] });
+    const names = (...entry) => {
+      const volumeSources = [{ name: "old", state: "Filled", nodeName: "n1" }];
+      const status = { vmid: 100, nodeName: "n1", volumes: [{ name: "root" }, ...entry], volumeSources };
+      return JSON.parse(definitionOf({ ...web, status }, undefined)).spec.volumes.map(({ name }) => name);
+    };
+    assert.deepEqual([names(), names({ name: "old", unused: true })], [["root"], ["root"]]);
+    assert.deepEqual(names({ name: "old" }), ["root", "old"]);
+  });
+
+  it("has hotPlug, which stays if an older peer does not return it", () => {
+    const machine = { ...MACHINE, hotPlug: "Enabled" };
+    assert.equal(here({ machine }).spec.machine.hotPlug, "Enabled");
+    assert.equal(merged(guest({ machine }).spec, here({}).spec).machine.hotPlug, "Enabled");
+  });
+
   it("names no Secret, image, source, node or vmid of this site", () => {
     const cloudInit = { user: "me", password: { secretName: "s", key: "k" }, userData: { secretName: "s", key: "k" } };
     const machine = { ...MACHINE, image: "x", cdDrives: [{ name: "cd", image: "x" }], cloudInit, unknown: "x" };
