@@ -202,7 +202,7 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
       // As on the node of a failover that has no copy.
       await site.parts.storages.of("tank").destroy({ vmid: 300, volume: "old" });
       await change("once", { volumeSources: [{ name: "old", state: "Filling", nodeName: "n2" }] });
-      await until("the report", () => fillOf("once") === undefined);
+      await until("the report", () => fillOf("once").reason === "NotFilled");
       assert.deepEqual([await disks("tank", 300), downloads], [[], ["once/old"]]);
     });
 

@@ -14,6 +14,13 @@ import type { SnapshotParts } from "./parts.ts";
 type Parts = Pick<SnapshotParts, "client" | "clock" | "node" | "storages">;
 export type State = Omit<VolumeSourceStatus, "name" | "nodeName">;
 
+const NOT_FILLED = {
+  state: "Failed",
+  reason: "NotFilled",
+  message:
+    "the guest got it without a recorded fill; an agent of an earlier release creates it empty. Upgrade all agents and add a volume with another name, or remove its source to keep it as it is",
+} as const;
+
 /** `status.volumeSources` and the condition VolumesFilled of one guest. Its writes keep their order. */
 export class SourcesStatus {
   /** Those with a source. */
@@ -29,7 +36,8 @@ export class SourcesStatus {
     this.volumes = (guest.spec.volumes ?? []).filter(({ source }) => source !== undefined);
     this.#entries = this.volumes.flatMap(({ name, storageName }): VolumeSourceStatus[] => {
       const entry = statusOf(guest, name);
-      if (!wasNeverUsed(guest, name)) return entry?.state === "Filled" ? [entry] : [];
+      if (!wasNeverUsed(guest, name))
+        return [entry?.state === "Filled" ? entry : { name, nodeName: options.node, ...NOT_FILLED }];
       // On a shared storage, the report of another node is the proof that the disk is complete.
       const isShared = entry?.state === "Filled" && options.storages.of(storageName)?.shared === true;
       return [
@@ -69,7 +77,9 @@ function findingOf(entries: readonly VolumeSourceStatus[]): Finding {
   const open = entries.find(({ state }) => state === "Failed") ?? entries.find(({ state }) => state === "Filling");
   if (open === undefined) return { type, status: "True", reason: "Filled", message: "no volume waits for its source" };
   const { name, reason = "Filling", message = "it is being filled" } = open;
-  return { type, status: "False", reason, message: `the guest does not have volume "${name}" yet: ${message}` };
+  const subject =
+    reason === NOT_FILLED.reason ? `volume "${name}" was not filled` : `the guest does not have volume "${name}" yet`;
+  return { type, status: "False", reason, message: `${subject}: ${message}` };
 }
 
 export function statusOf(guest: Guest | undefined, volume: string): VolumeSourceStatus | undefined {
