@@ -59,7 +59,7 @@ export const disks: GuestForm = {
     ];
     return {
       title: `Disks of ${context.subject}`,
-      intro: "A disk grows at once. A new disk appears at the next start. Disks cannot be shrunk or removed here.",
+      intro: disksIntro(guest.spec),
       fields: [tableField("Disks", "Add a disk", columns, volumes, true)],
       plan(input) {
         const next = merged(input, columns, volumes);
@@ -130,9 +130,7 @@ export const cards: GuestForm = {
     ];
     return {
       title: `Network cards of ${context.subject}`,
-      intro: machine
-        ? "Another bridge or VLAN takes effect at once, and new cards at the next start. Addresses are set by cloud-init, at the first start only."
-        : "A change takes effect at the next start.",
+      intro: cardsIntro(guest.spec),
       fields: [tableField("Network cards", "Add a card", columns, networks)],
       plan(input) {
         const next = orNone(merged(input, columns, networks));
@@ -160,6 +158,20 @@ export function bridgeField({ nodes }: Surroundings, inUse: readonly string[], n
   if (reported.length === 0)
     return field("text", "bridge", "Bridge", { required: none === undefined, placeholder: none });
   return choice("bridge", "Bridge", [...inUse, ...reported, ...(none === undefined ? [] : [["", none] as const])]);
+}
+
+export function disksIntro({ machine }: Guest["spec"]): string {
+  const added =
+    machine?.hotPlug === "Enabled"
+      ? "A new VirtIO or SCSI disk is attached once it is replicated, and a SATA disk at the next start."
+      : "A new disk appears at the next start.";
+  return `A disk grows at once. ${added} Disks cannot be shrunk or removed here.`;
+}
+
+export function cardsIntro({ machine }: Guest["spec"]): string {
+  if (machine === undefined) return "Cards are added and removed at once. Other changes take effect at the next start.";
+  const when = machine.hotPlug === "Enabled" ? "at once" : "at the next start";
+  return `Another bridge or VLAN takes effect at once. Cards are added and removed ${when}. Addresses are set by cloud-init, at the first start only.`;
 }
 
 function read(context: Context): Promise<[Guest, Surroundings]> {
