@@ -68,13 +68,17 @@ async function observed(node) {
       for (const property of ["parent_bus", type.includes("scsi") ? "scsi-id" : "addr", "serial", "drive", "werror"])
         seen[path].push(await get(property));
     if (!path.startsWith("network-")) continue;
-    const bridge = await node.sh(`readlink /sys/class/net/${await get("netdev")}/master`);
-    seen[path].push(await get("parent_bus"), await get("addr"), await get("mac"), bridge);
+    const tap = await get("netdev");
+    const limits = `{ tc qdisc show dev ${tap}; tc filter show dev ${tap} ingress; } | grep -o 'rate [^ ]*\\|Redirect'`;
+    const link = await node.sh(`readlink /sys/class/net/${tap}/master; ${limits} || true`);
+    seen[path].push(await get("parent_bus"), await get("addr"), await get("mac"), link);
   }
   // QEMU knows a disk that it got while it ran only by its descriptor.
   const drives = (await node.qmp("query-block"))
-    .map(({ qdev, inserted: { file, cache, detect_zeroes, image }, tray_open }) =>
-      qdev.includes("volume-") ? [qdev, cache.direct, detect_zeroes, image["virtual-size"]] : [qdev, file, tray_open],
+    .map(({ qdev, inserted: { file, cache, detect_zeroes, image, bps, iops_wr }, tray_open }) =>
+      qdev.includes("volume-")
+        ? [qdev, cache.direct, detect_zeroes, image["virtual-size"], bps, iops_wr]
+        : [qdev, file, tray_open],
     )
     .sort();
   const taps = await node.sh("ls /sys/class/net | grep -c ^q || true");
@@ -237,14 +241,25 @@ describe("a running machine", { skip }, () => {
   });
 
   test("equals one that is started from its spec after any hot changes, and migrates live", async () => {
-    const cardsOf = (names) =>
-      fc.tuple(...names.map((name) => fc.record({ name: fc.constant(name), bridge: fc.constantFrom("br0", "br1") })));
+    const someOf = (devices, settings) =>
+      fc.subarray(devices).chain((some) => fc.tuple(...some.map((one) => settings.map((set) => ({ ...one, ...set })))));
+    const limits = (...more) => fc.constantFrom(undefined, { bandwidth: "1M" }, { bandwidth: "10M" }, ...more);
     const spec = fc.record({
-      networks: fc.subarray(["a", "b", "c", "d"]).chain(cardsOf),
+      networks: someOf(
+        ["a", "b", "c", "d"].map((name) => ({ name })),
+        fc.record({ bridge: fc.constantFrom("br0", "br1"), limits: limits() }),
+      ),
       cdDrives: fc.constantFrom("a", "b").map((image) => [{ name: "cd", image }]),
-      disks: fc.subarray([disk("v1"), disk("s1", { bus: "SCSI" }), disk("v2"), disk("s2", { bus: "SCSI" })]),
+      disks: someOf(
+        [disk("v1"), disk("s1", { bus: "SCSI" }), disk("v2"), disk("s2", { bus: "SCSI" })],
+        fc.record({ limits: limits({ writeIops: 50 }) }),
+      ),
     });
-    const edited = (guest, { disks, ...spec }) => ({ ...withSpec(guest, spec), volumes: [disk("root"), ...disks] });
+    const edited = (guest, { disks, ...spec }) => ({
+      ...withSpec(guest, spec),
+      volumes: [disk("root"), ...disks],
+      hasLimits: [...disks, ...spec.networks].some(({ limits }) => limits) || undefined,
+    });
     const holds = async ([first, ...later]) => {
       let guest = await start(n1, edited(machine({ hotPlug: "Enabled" }), first));
       for (const next of later) guest = await settle(n1, edited(guest, next), () => releaseDevices(n1));
@@ -259,6 +274,8 @@ describe("a running machine", { skip }, () => {
       assert.deepEqual(await observed(await settle(n2, guest).then(() => n2)), changed);
       await n2.guests.stop(guest, { timeoutSeconds: 0 });
       assert.deepEqual((await start(n1, guest)).spec.hardware, guest.spec.hardware);
+      // Limits are applied after the start.
+      await n1.guests.reconcile(guest);
       assert.deepEqual(await observed(n1), changed);
       await n1.guests.stop(guest, { timeoutSeconds: 0 });
     };
