@@ -193,6 +193,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
       "agent/guests/qemu/qemu.host.test.ts",
     ],
   },
+  "hot-changes": {
+    about: "a Debian that serves HTTP through hot-plug, a storage move, a live migration and a failover",
+    only: labs("hot-changes"),
+  },
   packages: {
     about: "the container image and the other packages, installed and used",
     only: ["image/index.host.test.ts", "packaging/index.host.test.ts", "plugin/host-config/host-config.api.test.ts"],
