@@ -252,7 +252,9 @@ test("a run of one volume starts a fixed number of commands on both nodes togeth
   // The consent must not cost another inspection.
   const lines = await commandsOf([lab.n1, lab.n2], async () => succeeded(await runWith({ setAsideOnNodeName: "n2" })));
   const most = { btrfs: 8, "zfs-fuse": 20, zfs: 21, zvol: 21 }[underTest.name];
-  assert.ok(lines.length <= most, lines.join("\n"));
+  // An emulated host reads files by commands; a real one starts no process for that.
+  const started = lines.filter((line) => !(underTest.name.match(/^(zfs|zvol)$/) && /^\S+ (cat|test -e) /.test(line)));
+  assert.ok(started.length <= most, started.join("\n"));
 });
 
 /** How many commands a run takes on the source. */
