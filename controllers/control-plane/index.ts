@@ -1,3 +1,3 @@
 export { controlPlaneController } from "./controller.ts";
-export { type ControlPlaneNode, readControlPlane } from "./nodes.ts";
+export { readControlPlane } from "./nodes.ts";
 export { redundancyOf } from "./redundancy.ts";
