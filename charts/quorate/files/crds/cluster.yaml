@@ -1195,6 +1195,7 @@ spec:
                 controlPlaneNodes:
                   type: array
                   x-kubernetes-list-type: atomic
+                  maxItems: 64
                   description: The Nodes that run the control plane of Kubernetes. Absent if none of them is a host or a guest of this cluster.
                   items:
                     title: ControlPlaneNodeStatus
@@ -1206,6 +1207,7 @@ spec:
                     properties:
                       name:
                         type: string
+                        maxLength: 253
                         description: Name of the Node.
                       ready:
                         type: boolean
