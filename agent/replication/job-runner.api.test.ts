@@ -57,6 +57,7 @@ describe("the status of a job on a real API server", { skip }, () => {
     const job = await get();
     const guest = {
       metadata: { name: "web1", namespace },
+      spec: {},
       status: { nodeName: node, vmid: 100, lastNodeName: node, volumes: [{ name: "root" }] },
     } as Guest;
     const cluster = { spec: { replication: { maxParallelRuns: 4 } }, metadata: { name: "lab", namespace } } as Cluster;

@@ -608,12 +608,13 @@ test("a replica of other software with data of its own is never set aside, also 
 });
 
 test("a copy without a common snapshot is obsolete only if it is younger than the base of another volume", () => {
-  const isObsolete = (added: VolumeState, first = replica("1", "2")) =>
-    isAddedAfterBase(added, [{ ...side("1", "3"), tookOverAt: 100 }, side("3")], [first, added]);
+  const isObsolete = (added: VolumeState, first = replica("1", "2"), own = { ...side("3"), tookOverAt: 100 }) =>
+    isAddedAfterBase(added, [{ ...side("1", "3"), tookOverAt: 100 }, own], [first, added]);
   assert.equal(isObsolete(replica("2")), true);
   assert.equal(isObsolete(side("2")), false, "a disk of other software");
   assert.equal(isObsolete({ ...side(), guest: "u1" }, { ...side("1"), guest: "u1" }), true, "on the former host");
   assert.equal(isObsolete({ ...replica("2"), guest: "other" }), false, "of another guest");
   assert.equal(isObsolete(replica("1", "2")), false, "it existed at the base");
+  assert.equal(isObsolete(replica("1", "2"), undefined, side("3")), true, "the failover had no copy, and recreated it");
   assert.equal(isObsolete(replica("2"), replica("2")), false, "no volume has a base");
 });
