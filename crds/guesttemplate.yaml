@@ -115,7 +115,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 40
-                        description: Name of a storage in Cluster.spec.storages. Cannot change.
+                        description: Name of a storage in Cluster.spec.storages. A change moves the volume there; see status.volumeMoves.
                         x-kubernetes-validations:
                           - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                             message: not the name of a storage; write one of Cluster.spec.storages, such as tank

@@ -3095,7 +3095,7 @@ export interface GuestVolume {
    */
   name: string;
   /**
-   * Name of a storage in Cluster.spec.storages. Cannot change.
+   * Name of a storage in Cluster.spec.storages. A change moves the volume there; see status.volumeMoves.
    */
   storageName: string;
   /**
@@ -3728,6 +3728,10 @@ export interface GuestStatus {
    */
   sourceBackupId?: string;
   /**
+   * The volumes that have yet to reach the storage of the spec. The condition VolumesMoved says what they wait for.
+   */
+  volumeMoves?: VolumeMoveStatus[];
+  /**
    * The state of each volume that has a source. Written by the agent of the guest's node.
    */
   volumeSources?: VolumeSourceStatus[];
@@ -3768,8 +3772,8 @@ export interface GuestStatus {
   hardware?: GuestHardware;
   /**
    * Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change waits for
-   * the next start), VolumesFilled (no volume waits for its source), VmidUnique (False while another Guest has its vmid
-   * too; of those only the oldest is started).
+   * the next start), VolumesFilled (no volume waits for its source), VolumesMoved (each volume is on the storage of the
+   * spec), VmidUnique (False while another Guest has its vmid too; of those only the oldest is started).
    */
   conditions?: Condition[];
 }
@@ -4020,6 +4024,46 @@ export const GuestSourceState = ["Filling", "Filled", "Failed"] as const;
 /**
  * One volume.
  */
+export interface VolumeMoveStatus {
+  /**
+   * Name of the volume.
+   */
+  name: string;
+  /**
+   * The storage that it is on.
+   */
+  sourceStorageName: string;
+  /**
+   * The storage that it moves to.
+   */
+  targetStorageName: string;
+  /**
+   * Waiting: it has not begun, or has failed. Copying: to the new storage of this node. Replicating: to the targets of
+   * the guest's jobs. WaitingForRestart: a container is about to be stopped for the final sync. Switching: the last
+   * changes are copied.
+   */
+  phase: VolumeMovePhase;
+  /**
+   * Bytes that were copied in this phase.
+   */
+  copiedBytes?: number;
+  /**
+   * Bytes to copy in this phase, if that is known.
+   */
+  totalBytes?: number;
+}
+
+/**
+ * Waiting: it has not begun, or has failed. Copying: to the new storage of this node. Replicating: to the targets of
+ * the guest's jobs. WaitingForRestart: a container is about to be stopped for the final sync. Switching: the last
+ * changes are copied.
+ */
+export type VolumeMovePhase = "Waiting" | "Copying" | "Replicating" | "WaitingForRestart" | "Switching";
+export const VolumeMovePhase = ["Waiting", "Copying", "Replicating", "WaitingForRestart", "Switching"] as const;
+
+/**
+ * One volume.
+ */
 export interface VolumeSourceStatus {
   /**
    * Name of the volume.
@@ -4071,9 +4115,17 @@ export interface GuestVolumeStatus {
    */
   name: string;
   /**
-   * The storage that it is on.
+   * The storage that it is on. It differs from that of the spec until a move is complete.
    */
   storageName?: string;
+  /**
+   * How often it was moved to another storage.
+   */
+  moveCount?: number;
+  /**
+   * The value of status.run.number at its last move.
+   */
+  movedInRun?: number;
   /**
    * Size that it was created with, as in the spec.
    */
@@ -4343,7 +4395,7 @@ export interface TemplateVolume {
    */
   name: string;
   /**
-   * Name of a storage in Cluster.spec.storages. Cannot change.
+   * Name of a storage in Cluster.spec.storages. A change moves the volume there; see status.volumeMoves.
    */
   storageName: string;
   /**
@@ -5903,7 +5955,7 @@ export interface RecoveryPointStatus {
    * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
    * the one from which the guest continued. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
    * way. Inspected: a person asked to inspect the copy. Replaced: it was the disk of the guest until another
-   * RecoveryPoint was promoted.
+   * RecoveryPoint was promoted. Moved: it was a disk or a copy until its volume was moved to another storage.
    */
   cause?: RecoveryPointCause;
   /**
@@ -5940,10 +5992,10 @@ export interface RecoveryPointStatus {
  * Why it is kept. NodeLost: the guest ran with this disk until the node was lost. NewerCopy: this copy was newer than
  * the one from which the guest continued. CopyChanged: somebody wrote to the copy, or made a snapshot that was in the
  * way. Inspected: a person asked to inspect the copy. Replaced: it was the disk of the guest until another
- * RecoveryPoint was promoted.
+ * RecoveryPoint was promoted. Moved: it was a disk or a copy until its volume was moved to another storage.
  */
-export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "CopyChanged" | "Replaced" | "Inspected";
-export const RecoveryPointCause = ["NodeLost", "NewerCopy", "CopyChanged", "Replaced", "Inspected"] as const;
+export type RecoveryPointCause = "NodeLost" | "NewerCopy" | "CopyChanged" | "Replaced" | "Inspected" | "Moved";
+export const RecoveryPointCause = ["NodeLost", "NewerCopy", "CopyChanged", "Replaced", "Inspected", "Moved"] as const;
 
 /**
  * What differs between path and basePath, in blocks of 4 KiB. Only while it is Compared.

@@ -98,6 +98,31 @@ export interface HotPlug<Spec = unknown> {
   detach(guest: GuestDefinition<Spec>, volume: string): Promise<boolean>;
 }
 
+/** Mirrors of a running machine's disks to other disks of its host. */
+export interface DiskMirrors extends Disposable {
+  /** Records which blocks the guest writes from here on. Then `start` copies only those. */
+  hold(volumes: readonly string[], signal: AbortSignal): Promise<void>;
+  start(disks: readonly Disk[]): Promise<void>;
+  /** By volume. @throws QuorateError if a mirror has failed */
+  progress(): Promise<ReadonlyMap<string, { readonly leftBytes: number; readonly totalBytes: number }>>;
+  /** Resolves when the new disks equal the old ones. The machine must be paused. */
+  drain(signal: AbortSignal): Promise<void>;
+  /** Pauses the machine, and gives it all new disks at once. Whatever the outcome, only `DiskSwitcher.resume` resumes it. */
+  switchOver(signal: AbortSignal): Promise<void>;
+}
+
+/** Gives running machines other disks. Call it with the guest's lock held. */
+export interface DiskSwitcher {
+  /** The volumes that the running machine can switch, with their present sizes in bytes. */
+  volumes(guest: GuestKey): Promise<ReadonlyMap<string, number>>;
+  /** @param id of this attempt: up to ten lower-case letters and digits */
+  open(guest: GuestKey, id: string): Promise<DiskMirrors>;
+  /** Removes the mirrors. It can be repeated. @returns whether the machine uses the new disks of that attempt */
+  settle(guest: GuestKey, id: string): Promise<boolean>;
+  /** Ends the pause of `switchOver`, if there is one. @param storages by volume, where the disks that it has switched to are */
+  resume(guest: GuestKey, storages: Readonly<Record<string, string>>): Promise<void>;
+}
+
 export type DeviceNumber = readonly [major: number, minor: number];
 
 /** A volume that is active on this host. */
@@ -209,6 +234,9 @@ export interface GuestDriver<Spec = unknown> {
   readonly console?: ConsoleAccess;
 
   readonly hotPlug?: HotPlug<Spec>;
+
+  /** Absent: its volumes move to another storage only while it is stopped. */
+  readonly switcher?: DiskSwitcher;
 
   /** The host's own shutdown stops its guests gracefully. */
   readonly stopsWithHost?: true;

@@ -4,6 +4,7 @@ import type { StorageDriver } from "../storage/index.ts";
 import type { ConsoleAccess } from "./console-access.ts";
 import { ContainerDriver } from "./container/index.ts";
 import type {
+  DiskSwitcher,
   GuestDefinition,
   GuestDetails,
   GuestDriver,
@@ -147,6 +148,11 @@ export class Guests {
     const { hotPlug } = this.#driver(guest);
     if (hotPlug === undefined) throw invalid(`the driver ${guest.driver} changes no volumes of a running guest`);
     return hotPlug;
+  }
+
+  /** See `GuestDriver.switcher`. */
+  switcher(guest: GuestProcess): DiskSwitcher | undefined {
+    return this.#driver(guest).switcher;
   }
 
   /** See `GuestDriver.reconcile`. Call it every few seconds for each guest that this node owns and that has a process, and not during its start. */

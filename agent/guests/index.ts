@@ -6,6 +6,8 @@ export { guestDefinition, guestProcess, vmidOf } from "./definition.ts";
 export { keptAfterRestore, notChanged, notReleased } from "./device-faults.ts";
 export type {
   Disk,
+  DiskMirrors,
+  DiskSwitcher,
   GuestDefinition,
   GuestDriver,
   GuestFault,

@@ -27,6 +27,7 @@ export const PATHS = {
   sources: `${STATE}/sources`,
   startBar: `${STATE}/waiting-for-agent`,
   takeovers: `${STATE}/takeover`,
+  volumeMoves: `${STATE}/volume-moves`,
   volumeSources: `${STATE}/volume-sources`,
 
   // In memory: they survive a restart of the agent, but not of the host.

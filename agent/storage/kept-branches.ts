@@ -36,6 +36,8 @@ export interface KeptBranches {
   poolBytes(): Promise<number>;
   /** Gives a guest's own, active disk the content at the path `source`, at once or not at all. Its present content becomes a branch. */
   replace(id: VolumeId, source: string, wallMs: number): Promise<void>;
+  /** Turns a volume that has moved to another storage into a branch with the cause `Moved`, be it a disk or a copy. Succeeds if it is missing. */
+  retire(id: VolumeId, wallMs: number): Promise<void>;
   /** Makes a branch of a copy's version with this name, for a person to look at. The copy stays as it is. */
   show(id: VolumeId, version: string, wallMs: number): Promise<void>;
   open(name: string): Promise<OpenBranch>;

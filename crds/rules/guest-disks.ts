@@ -13,16 +13,17 @@ export function stateVolumes(machine: Partial<GuestMachine> = {}): { uefi?: stri
 }
 
 /**
- * All volumes of the guest: those of its spec, then its `stateVolumes`. These stay on the storage where they were made. A volume that waits for
+ * All volumes of the guest: those of its spec, then its `stateVolumes`. These are made on the storage of the first. A volume that waits for
  * its source is left out, so it never gets an empty disk, and blocks no start or failover. So is one that `isDetachedElsewhere`.
+ * Each has the storage that its disk is on, which during a move is not that of the spec.
  */
 export function volumesOf(guest: Guest): readonly GuestVolume[] {
   const { spec, status } = guest;
-  const { machine, volumes: all = [] } = spec;
   const isLeftOut = (volume: GuestVolume) => awaitsSource(guest, volume) || isDetachedElsewhere(guest, volume.name);
-  const volumes = all.some(isLeftOut) ? all.filter((volume) => !isLeftOut(volume)) : all;
+  const placed = placedVolumes(guest);
+  const volumes = placed.some(isLeftOut) ? placed.filter((volume) => !isLeftOut(volume)) : placed;
   const [first] = volumes;
-  const names = Object.values(stateVolumes(machine));
+  const names = Object.values(stateVolumes(spec.machine));
   if (first === undefined || names.length === 0) return volumes;
   const state = names.map((name) => ({
     name,
@@ -31,6 +32,15 @@ export function volumesOf(guest: Guest): readonly GuestVolume[] {
     replicate: volumes.some(({ replicate }) => replicate),
   }));
   return [...volumes, ...state];
+}
+
+/** The volumes of the spec, each with the storage that its disk is on. */
+export function placedVolumes({ spec, status }: Guest): readonly GuestVolume[] {
+  const { volumes = [] } = spec;
+  const storageOf = ({ name, storageName }: GuestVolume) =>
+    status?.volumes?.find((known) => known.name === name)?.storageName ?? storageName;
+  if (volumes.every((volume) => storageOf(volume) === volume.storageName)) return volumes;
+  return volumes.map((volume) => ({ ...volume, storageName: storageOf(volume) }));
 }
 
 /** The uids that a guest's disks may record. Disks of early releases record none. */

@@ -19,6 +19,9 @@ export const OPERATIONS = {
   Removal: "removal of replication job",
   Rewind: "rollback of its disks",
   VolumeChange: "change of its volumes",
+  VolumeMove: "storage move",
+  VolumeMoveRestart: "storage move",
+  VolumeSwitch: "storage move",
 } as const;
 
 /** States that hold a guest like an operation. They follow from objects and journals, so they survive a restart. */
@@ -28,6 +31,7 @@ export const STATES = {
   Handover: "handover",
   Standby: "standby copy",
   Activation: "promotion",
+  UnfinishedSwitch: "storage move",
 } as const;
 
 export type Operation = keyof typeof OPERATIONS;
@@ -46,6 +50,14 @@ const SHARED_CUTOVER = ["MigrationMemory", "MigrationShutdown"] as const;
 export const MIGRATION = ["MigrationTransfer", ...SHARED_CUTOVER, "MigrationCutover"] as const;
 /** These need the disks for themselves. */
 const EXCLUSIVE = ["Restore", "MigrationCutover", "Promotion"] as const;
+/** A storage move is dropped for these, and begins again afterwards. */
+const BEFORE_MOVE = ["Lineage", ...RESTORES, ...MIGRATION, "Promotion"] as const;
+/** A storage move begins only beside these. */
+const BESIDE_MOVE: readonly string[] = ["Replication", "Mirror", "Backup", "BackupUpload", "VolumeChange"];
+const SWITCH: Row = {
+  Waits: [...READERS, "Restore", ...MIGRATION, "Promotion", "Removal", "VolumeChange", "VolumeMove"],
+  Refused: ["Start", "Lineage", "RestoreDownload"],
+};
 /** Admits only jobs and mirrors, which the cutover can abort. */
 const ONLY_RUNS: Row = {
   Waits: ["Snapshot", "Backup", "Promotion", "VolumeChange"],
@@ -54,6 +66,11 @@ const ONLY_RUNS: Row = {
 
 /** By holder, what happens to each request. A request that is not listed runs. */
 const CONFLICTS: Readonly<Record<Operation | State, Row>> = {
+  // Snapshots wait, because those that exist are copied first.
+  VolumeMove: { Waits: ["Snapshot", "VolumeMove"], Aborts: ["Start", ...BEFORE_MOVE] },
+  VolumeMoveRestart: { Waits: ["Snapshot", "VolumeMove"], Refused: ["Start"], Aborts: BEFORE_MOVE },
+  VolumeSwitch: SWITCH,
+  UnfinishedSwitch: SWITCH,
   Start: { Waits: ["Promotion", "VolumeChange"], Refused: ["Start", "Lineage", ...RESTORES] },
   Lineage: { Waits: ["Restore", "Promotion", "VolumeChange"], Refused: ["Start", "Lineage"] },
   Replication: { Waits: ["Removal"], Aborts: EXCLUSIVE },
@@ -104,6 +121,9 @@ export interface Holder {
 
 export function conflictOf(holder: Holder, request: Holder & { readonly operation: Operation }): Conflict {
   if (request.isRepair && holder.operation === "Handover") return "Runs";
+  const isRun = holder.operation === "Replication" || holder.operation === "Mirror";
+  if (request.operation === "VolumeSwitch") return isRun ? "Aborts" : "Waits";
+  if (request.operation === "VolumeMove" && !BESIDE_MOVE.includes(holder.operation)) return "Waits";
   const row = CONFLICTS[holder.operation];
   const listed = (["Waits", "Refused", "Aborts"] as const).find((cell) => row[cell]?.includes(request.operation));
   return listed ?? (holder.target !== undefined && holder.target === request.target ? "Waits" : "Runs");

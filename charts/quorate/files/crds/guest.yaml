@@ -105,6 +105,15 @@ spec:
               reason: FieldValueForbidden
               message: the guest would have had more than 32 volumes, and status.volumes can name no more; add an earlier one again, or make another Guest
             - rule: >-
+                !has(self.spec.volumes) || !has(oldSelf.spec.volumes) || self.spec.volumes.all(v, !oldSelf.spec.volumes.exists(o, o.name == v.name &&
+                o.storageName != v.storageName) || (has(self.status) && has(self.status.volumes) && self.status.volumes.exists(k, k.name == v.name &&
+                has(k.storageName))))
+              fieldPath: .spec.volumes
+              reason: FieldValueForbidden
+              message: >-
+                a volume can move to another storage only after the guest has run with it (see status.volumes); start the guest first, or add a volume
+                with another name
+            - rule: >-
                 !has(self.spec.vmid) || (has(oldSelf.spec.vmid) && self.spec.vmid == oldSelf.spec.vmid) || !has(self.status) || !has(self.status.vmid)
                 || self.spec.vmid == self.status.vmid
               fieldPath: .spec.vmid
@@ -1277,13 +1286,6 @@ spec:
                         message: >-
                           a volume with a source has no image, bootOrder or CreateEmpty; remove them, or remove the source once the guest has the
                           volume
-                      - rule: oldSelf.?storage.hasValue() || (self.storageName == oldSelf.storageName)
-                        fieldPath: .storageName
-                        reason: FieldValueForbidden
-                        messageExpression: >-
-                          'volume "' + self.name + '" is on storage "' + oldSelf.storageName + '" and stays there; add a volume with another name and
-                          copy the data'
-                        message: a volume stays on its storage; add a volume with another name and copy the data
                       - rule: >-
                           oldSelf.?storage.hasValue() || (!isQuantity(self.size) || !isQuantity(oldSelf.size) ||
                           quantity(self.size).compareTo(quantity(oldSelf.size)) >= 0)
@@ -1306,7 +1308,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 40
-                        description: Name of a storage in Cluster.spec.storages. Cannot change.
+                        description: Name of a storage in Cluster.spec.storages. A change moves the volume there; see status.volumeMoves.
                         x-kubernetes-validations:
                           - rule: self.matches('^[a-z0-9]([a-z0-9-]*[a-z0-9])?$')
                             message: not the name of a storage; write one of Cluster.spec.storages, such as tank
@@ -2593,6 +2595,54 @@ spec:
                   type: string
                   maxLength: 64
                   description: The backup from which the first disks are restored. Another node completes disks on a shared storage from the same one.
+                volumeMoves:
+                  type: array
+                  maxItems: 32
+                  x-kubernetes-list-type: atomic
+                  description: The volumes that have yet to reach the storage of the spec. The condition VolumesMoved says what they wait for.
+                  items:
+                    title: VolumeMoveStatus
+                    type: object
+                    required:
+                      - name
+                      - sourceStorageName
+                      - targetStorageName
+                      - phase
+                    description: One volume.
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 32
+                        description: Name of the volume.
+                      sourceStorageName:
+                        type: string
+                        maxLength: 40
+                        description: The storage that it is on.
+                      targetStorageName:
+                        type: string
+                        maxLength: 40
+                        description: The storage that it moves to.
+                      phase:
+                        title: VolumeMovePhase
+                        type: string
+                        enum:
+                          - Waiting
+                          - Copying
+                          - Replicating
+                          - WaitingForRestart
+                          - Switching
+                        description: >-
+                          Waiting: it has not begun, or has failed. Copying: to the new storage of this node. Replicating: to the targets of the
+                          guest's jobs. WaitingForRestart: a container is about to be stopped for the final sync. Switching: the last changes are
+                          copied.
+                      copiedBytes:
+                        type: integer
+                        format: int64
+                        description: Bytes that were copied in this phase.
+                      totalBytes:
+                        type: integer
+                        format: int64
+                        description: Bytes to copy in this phase, if that is known.
                 volumeSources:
                   type: array
                   maxItems: 16
@@ -2689,7 +2739,15 @@ spec:
                       storageName:
                         type: string
                         maxLength: 40
-                        description: The storage that it is on.
+                        description: The storage that it is on. It differs from that of the spec until a move is complete.
+                      moveCount:
+                        type: integer
+                        format: int32
+                        description: How often it was moved to another storage.
+                      movedInRun:
+                        type: integer
+                        format: int32
+                        description: The value of status.run.number at its last move.
                       size:
                         type: string
                         maxLength: 24
@@ -2815,8 +2873,8 @@ spec:
                     - type
                   description: >-
                     Current conditions: Ready (the summary), DataPresent (all volumes are there), RestartRequired (a change waits for the next start),
-                    VolumesFilled (no volume waits for its source), VmidUnique (False while another Guest has its vmid too; of those only the oldest
-                    is started).
+                    VolumesFilled (no volume waits for its source), VolumesMoved (each volume is on the storage of the spec), VmidUnique (False while
+                    another Guest has its vmid too; of those only the oldest is started).
                   items:
                     title: Condition
                     type: object
