@@ -82,6 +82,7 @@ export class NodeAgent {
       replication.close().catch(() => undefined);
     });
     await moves?.begin(signal);
+    await this.#parts.volumeMoves.begin();
   }
 
   /**
@@ -98,6 +99,7 @@ export class NodeAgent {
     // A guest that stands still must not wait for the API server. A loop repeats this, and logs failures.
     await resumeHeldGuests(this.#parts.drivers, this.#log).catch(() => {});
     await this.#parts.moves?.begin(signal);
+    await this.#parts.volumeMoves.begin();
     await caches.start();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
@@ -107,6 +109,7 @@ export class NodeAgent {
     await Promise.all([...loops, lrm.run(signal)]);
     lrm.close();
     prechecks.close();
+    await this.#parts.volumeMoves.idle();
     this.#parts.drivers.close();
     await events.stop();
     await replication.close();
@@ -157,6 +160,7 @@ export class NodeAgent {
       every(LOAD_MS, "load", () => this.#measureLoad()),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
+      every(TICK_MS, "volume-moves", () => this.#parts.volumeMoves.tick(corosync.quorate(), signal)),
       every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.look(signal)),
       every(TICK_MS, "locks", async () => caches.continues() && lockStatus.report()),
       every(TICK_MS, "inventory", () => this.#parts.inventory.look()),

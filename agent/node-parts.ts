@@ -40,6 +40,7 @@ import { ConsistentSets, nodeSnapshots } from "./snapshots/index.ts";
 import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages } from "./storage/index.ts";
 import { NodeHistory } from "./usage/index.ts";
+import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./volume-moves/index.ts";
 import { KeeperCare, programOnHost } from "./watchdog/index.ts";
 
 /** Functions of the LRM that the parts need. The LRM begins after them. */
@@ -74,6 +75,7 @@ export interface GuestParts {
   readonly replication: Pick<NodeReplication, "close" | "endpoint" | "serve" | "tick">;
   readonly owner: GuestOwner;
   readonly moves?: LiveMoves | undefined;
+  readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
   readonly inventory: Pick<Inventory, "close" | "look" | "storages">;
   readonly recoveryPoints: Pick<RecoveryPoints, "close" | "look">;
   readonly sleep: Pick<SleepWatch, "look">;
@@ -118,6 +120,7 @@ interface Replaced {
   readonly guestDrivers?: readonly GuestDriver[];
   readonly replication?: (options: NodeReplicationOptions) => NodeReplication;
   readonly peers?: PeerNetwork | undefined;
+  readonly copier?: DiskCopier;
   readonly mechanics?: (options: ConstructorParameters<typeof HostMechanics>[0]) => Mechanics;
 }
 
@@ -182,8 +185,10 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     },
   });
   const marks = new Marks(host, namespace);
+  const moveReports = new MoveReports(clock);
   const guests = new GuestWatch({
     ...options,
+    moveReports,
     drivers,
     memory,
     health,
@@ -199,7 +204,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
   machineEvents.on("change", () => void guests.look().catch(() => {}));
   const history = new NodeHistory(options);
   const consoles = nodeConsoles(options, { ...made, caches, history, inventory });
-  return { ...made, consoles, history, load, memory, health, guests, inventory, marks };
+  return { ...made, consoles, history, load, memory, health, guests, inventory, marks, moveReports };
 }
 
 /** What all operations on guests share. */
@@ -275,6 +280,11 @@ export function guestParts(given: PartsOptions & Replaced, host: HostParts): Gue
     sleep,
     snapshots,
     storages,
+    volumeMoves: new VolumeMoves({
+      ...parts,
+      copier: given.copier ?? new HostCopier(parts),
+      onRetired: replication.onKept,
+    }),
   };
 }
 

@@ -78,6 +78,8 @@ const REASONS = {
     "NoSuchProcess",
     "NodeLeaves",
     "NotAccepted",
+    "SnapshotsInTheWay",
+    "WaitingForStop",
     "NotAllDone",
     "NotOurs",
     "RebootRefused",

@@ -1,6 +1,7 @@
 import {
   conditionOf,
   currentRun,
+  type Finding,
   findCondition,
   GUESTS,
   type Guest,
@@ -51,6 +52,8 @@ export interface GuestWatchOptions {
   readonly whySpared?: (guest: Guest) => string | undefined;
   /** HA is about to start the guest, or keeps it running [no]. */
   readonly isToStart?: (guest: string) => boolean;
+  /** Its part of the status. */
+  readonly moveReports?: { of(guest: Guest): Pick<GuestStatus, "volumeMoves"> & { readonly findings: Finding[] } };
   /** A guest has a fault that it did not have before. */
   readonly onFault?: (guest: Guest, fault: GuestFault) => void;
 }
@@ -308,8 +311,8 @@ export class GuestWatch {
     }
   }
 
-  /** Reports a guest that has just started, ahead of the command's result. So the CRM records both in one write. */
-  async reportStarted(name: string): Promise<void> {
+  /** Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write. */
+  async reportNow(name: string): Promise<void> {
     const { guests, node } = this.#options;
     await this.look();
     await this.#reporting.run(name, async () => {
@@ -373,7 +376,9 @@ export class GuestWatch {
     const known = facts.details?.addresses ?? (state === "Stopped" ? [] : (guest.status?.addresses ?? []));
     const addresses = known.length > 0 || guest.status?.addresses !== undefined ? { addresses: [...known] } : {};
     // A volume that was added to the spec is not among them until it has a disk.
-    const { volumes = [], hardware } = (await this.#options.memory.complete(guest, running)).status ?? {};
+    const complete = await this.#options.memory.complete(guest, running);
+    const { volumes = [], hardware } = complete.status ?? {};
+    const { findings = [], ...moves } = this.#options.moveReports?.of(complete) ?? {};
     return {
       observedGeneration: generation,
       kind: guest.spec.machine !== undefined ? "Machine" : guest.spec.container !== undefined ? "Container" : "Service",
@@ -386,7 +391,8 @@ export class GuestWatch {
       ...(volumes.length === 0 ? {} : { volumes }),
       ...(hardware === undefined ? {} : { hardware }),
       ...addresses,
-      conditions: guestFindings(guest, facts).map((each) =>
+      ...moves,
+      conditions: [...guestFindings(guest, facts), ...findings].map((each) =>
         conditionOf(each, beginsHalt(guest, state, each) ? [] : guest.status?.conditions, generation, wall),
       ),
     };

@@ -114,6 +114,17 @@ export class HostMemory {
     });
   }
 
+  /** These volumes of a guest with a record have moved to other storages. Its status follows, see `complete`. */
+  moved(name: string, moved: readonly GuestVolumeStatus[]): Promise<void> {
+    return this.#turns.run(name, async () => {
+      const before = await this.#read(name);
+      if (before?.volumes === undefined) return;
+      const volumes = before.volumes.map((each) => ({ ...each, ...moved.find((one) => one.name === each.name) }));
+      await remember(this.#host, this.#namespace, { ...before, volumes });
+      this.#known.set(name, { ...before, volumes });
+    });
+  }
+
   /** The guest runs elsewhere, so its status knows best. A host on which it never ran gets no record. */
   async update(guest: Guest): Promise<void> {
     if ((await this.#of(guest)) !== undefined) await this.keep(await this.complete(guest, false));
@@ -139,8 +150,9 @@ export class HostMemory {
     const [best, other] = runs ? [here, said] : [said, here];
     // A volume never becomes unused again.
     const isUsed = ({ name }: GuestVolumeStatus) => other.some((each) => each.name === name && each.unused === false);
+    const placed = runs ? best : said.map((volume) => withLaterMove(volume, here, guest.status?.run?.number ?? 0));
     const volumes = [
-      ...best.map((volume) => (isUsed(volume) ? { ...volume, unused: false } : volume)),
+      ...placed.map((volume) => (isUsed(volume) ? { ...volume, unused: false } : volume)),
       ...other.filter(({ name }) => !best.some((known) => known.name === name)),
     ];
     const known = volumes.length === 0 ? guest : { ...guest, status: { ...guest.status, volumes } };
@@ -170,6 +182,13 @@ export class HostMemory {
     if (!this.#known.has(name)) this.#known.set(name, await read(this.#host, fileOf(this.#namespace, name)));
     return this.#known.get(name);
   }
+}
+
+/** A move that the status lacks counts, unless the guest has run elsewhere since. That run used the former storage. */
+function withLaterMove(said: GuestVolumeStatus, here: readonly GuestVolumeStatus[], run: number): GuestVolumeStatus {
+  const { storageName, moveCount = 0, movedInRun = 0 } = here.find(({ name }) => name === said.name) ?? {};
+  const isLater = storageName !== undefined && moveCount > (said.moveCount ?? 0) && run <= movedInRun;
+  return isLater ? { ...said, storageName, moveCount, movedInRun } : said;
 }
 
 /** Nobody knows which volumes a running guest has. So none of them is taken for new. */

@@ -49,7 +49,7 @@ export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): 
       if (staysOff) throw shutDown(guest);
       await owner.start(guest, ...how);
       // The periodic report makes up for a failure.
-      await guests.reportStarted(guest).catch(() => undefined);
+      await guests.reportNow(guest).catch(() => undefined);
     },
     stop: (...asked) => owner.stop(...asked),
     handOver: (...asked) => owner.handOver(...asked),

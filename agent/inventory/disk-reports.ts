@@ -19,7 +19,7 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
   const together =
     isStandby || (guest === undefined && copies.every(({ replicaOf }) => isOwnerId(replicaOf)))
       ? (latestSet(copies)?.volumes ?? [])
-      : startSet(copies, guest);
+      : startSet(held, guest);
   return held.map(({ storageName, state }) => {
     const { id, guest: uid, replicaOf } = state;
     const mirrorEpoch = mirrorEpochOn([state]);
@@ -38,11 +38,13 @@ export function diskReports(held: readonly HeldVolume[], guest: Guest | undefine
 }
 
 /** The copies from which the guest would start. A pending volume follows the others, and never holds them back. */
-function startSet(copies: readonly VolumeState[], guest: Guest | undefined): VolumeState[] {
+function startSet(held: readonly HeldVolume[], guest: Guest | undefined): VolumeState[] {
   if (guest === undefined) return [];
-  const replicated = copies.filter(({ id }) =>
-    volumesOf(guest).some(({ name, replicate }) => replicate && name === id.volume),
-  );
+  const isUsed = ({ storageName, state }: HeldVolume) =>
+    volumesOf(guest).some((it) => it.replicate && it.name === state.id.volume && it.storageName === storageName);
+  const replicated = held
+    .filter((each) => each.state.replicaOf !== undefined && isUsed(each))
+    .map(({ state }) => state);
   const pending = pendingVolumes(guest);
   if (pending.size === 0) return replicated;
   const set = newestCompleteSet(replicated.filter(({ id }) => !pending.has(id.volume)));

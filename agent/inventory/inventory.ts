@@ -276,7 +276,11 @@ export class Inventory {
 }
 
 function roles(disks: readonly DiskReport[]): string {
-  return disks.map(({ vmid, volume, role, run, final }) => `${vmid} ${volume} ${role} ${run} ${final}`).join();
+  return disks
+    .map(
+      ({ vmid, volume, storageName, role, run, final }) => `${vmid} ${volume} ${storageName} ${role} ${run} ${final}`,
+    )
+    .join();
 }
 
 function statusOf(

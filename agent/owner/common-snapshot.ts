@@ -47,7 +47,10 @@ export async function alignChosenCopies(
   parts: Parts & { readonly storage: (name: string) => StorageDriver | undefined },
 ): Promise<boolean> {
   const volumes = volumesOf(guest).filter(({ ifMissing }) => ifMissing !== "CreateEmpty");
-  const disks = found.filter(({ volume, shared }) => !shared && volumes.some(({ name }) => name === volume));
+  const disks = found.filter(
+    (disk) =>
+      !disk.shared && volumes.some(({ name, storageName }) => name === disk.volume && storageName === disk.storageName),
+  );
   const { vmid, uid, replicaOf: job } = disks[0] ?? {};
   if (vmid === undefined || job === undefined) return false;
   // A mirror decides itself from which data its standby starts.

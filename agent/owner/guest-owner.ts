@@ -185,17 +185,18 @@ export class GuestOwner {
       await beforeStop?.();
       return this.#end(name, {}, signal);
     }
-    const volumes = this.#newestHere(guest);
     // If the guest can't be paused, snapshots of several volumes may show different moments while it runs. So it is stopped first.
-    const sendsRunning = volumes.length === 1 || drivers.canPause(guestDefinition(guest, namespace));
+    const sendsRunning = this.#newestHere(guest).length === 1 || drivers.canPause(guestDefinition(guest, namespace));
     const bulk = sendsRunning ? (stop: AbortSignal) => sendVolumes(this.#owned(name), target, stop) : undefined;
     using cutover = await departures.begin(name, target, signal, bulk);
     this.#owned(name);
     signal.throwIfAborted();
     await beforeStop?.();
     await departures.shareDuringShutdown(cutover, target, () => this.#end(name, {}, signal));
-    await sendVolumes(guest, target, signal);
-    await this.#release(guest, volumes);
+    // A volume may have moved to another storage before the lock was granted.
+    const stopped = this.#owned(name);
+    await sendVolumes(stopped, target, signal);
+    await this.#release(stopped, this.#newestHere(stopped));
     departures.complete(name);
   }
 

@@ -6,4 +6,4 @@ export { GuestOwner, type StartPermit } from "./guest-owner.ts";
 export { HotVolumes } from "./hot-volumes.ts";
 export { turnIntoCopy } from "./lineage.ts";
 export { GuestMedia } from "./media.ts";
-export { type StoppedGuests, stoppedGuests } from "./stopped-guests.ts";
+export { runsHere, type StoppedGuests, stoppedGuests } from "./stopped-guests.ts";

@@ -36,7 +36,8 @@ export function unstamped(guest: Guest, disks: readonly DiskReport[], { node, st
   if (behind.length === 0) return [];
   return storages
     .localVolumes(guest)
-    .filter(({ volume }) => isNewestOn(node, guest, volume) && behind.some((disk) => disk.volume === volume))
+    .filter(({ volume }) => isNewestOn(node, guest, volume))
+    .filter(({ volume, storage }) => behind.some((disk) => disk.volume === volume && disk.storageName === storage))
     .filter(({ storage }) => storages.of(storage)?.replication !== undefined);
 }
 

@@ -251,7 +251,11 @@ export class JobRunner {
     const ofJob =
       job === undefined
         ? {}
-        : { retention: retentionOf(job), settings: job.spec, ...(jobs === undefined ? {} : { jobs }) };
+        : {
+            retention: retentionOf(job),
+            settings: { ...job.spec, ...request.settings },
+            ...(jobs === undefined ? {} : { jobs }),
+          };
     const result = await replicate(
       { ...request, ...surroundings, ...ofJob },
       { ...parts, record: async () => undefined, clock: this.#options.clock },

@@ -21,7 +21,7 @@ import { Bandwidth } from "./bandwidth.ts";
 import { JobRunner } from "./job-runner.ts";
 import { nodesOf, targetOf } from "./job-status.ts";
 import { type MirroredGuests, Reception } from "./reception.ts";
-import type { QuiesceLevel, ReplicationParts } from "./request.ts";
+import type { QuiesceLevel, ReplicationParts, ReplicationRequest } from "./request.ts";
 import { type LeftBehind, RunsBack } from "./runs-back.ts";
 import { startTransferServer, TransferClient, type TransferPeer } from "./transfer/index.ts";
 import type { Transport } from "./transport.ts";
@@ -202,6 +202,19 @@ export class NodeReplication {
   ): Promise<void> {
     const parts = await this.#parts(target, guest, way);
     await this.#send(guest, target, signal, { ...parts, quiesce: this.#quiesce(guest, true), onBytes }, limit);
+  }
+
+  /** A run of a storage move to the job's target. The job's status does not show it. */
+  async sendMoved(
+    job: ReplicationJob,
+    guest: Guest,
+    request: Pick<ReplicationRequest, "volumes" | "bytesPerSecond" | "settings">,
+    own: Partial<Pick<ReplicationParts, "quiesce" | "isAtRest" | "onProgress">>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const target = targetOf(job);
+    const parts = { ...(await this.#parts(target, guest)), ...own };
+    await this.#jobs.runNow({ ...request, job: job.status?.jobId ?? "", target }, guest, parts, signal);
   }
 
   /** The guest has just arrived live. Its jobs run at once, and must not add to its downtime. */

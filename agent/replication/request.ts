@@ -12,7 +12,9 @@ import type { ReplicationTarget } from "./target.ts";
 /** The task of a run. */
 export interface ReplicationRequest {
   /** What the job says about snapshots and volumes that are in its way. */
-  readonly settings?: Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">;
+  readonly settings?: Partial<
+    Pick<ReplicationJobSpec, "existingSnapshots" | "emptySnapshotsOfOthers" | "setAsideOnNodeName">
+  >;
   readonly job: JobId;
   /** The target is a peer's standby copy. It gets only the job's own versions, and no marks: these name nodes of this cluster. */
   readonly mirror?: { readonly epoch: number };

@@ -55,4 +55,5 @@ export const PATHS = {
   startBarLifted: `${RUN}/units-may-start`,
   started: `${RUN}/started`,
   startPermits: `${RUN}/starting`,
+  switching: `${RUN}/switching`,
 } as const;

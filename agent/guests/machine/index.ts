@@ -10,8 +10,18 @@ export { asUser, type GuestUser, GuestUsers, userOf } from "./guest-user.ts";
 export { HostLimits, limitNotApplied } from "./host-limits.ts";
 export { type Changes, MachineLifecycle, type MachineOptions } from "./lifecycle.ts";
 export { type Carried, LiveMachines } from "./migration/live-machines.ts";
-export type { MigrationMonitor } from "./migration/monitor.ts";
-export { presentNodes, processFacts, type RunningMachine, sizesOf } from "./migration/running.ts";
+export {
+  allAre,
+  drainMirrors,
+  dropMirrors,
+  finishMirrors,
+  holdMirrors,
+  linkOf,
+  mirrorToLink,
+  progressOf,
+} from "./migration/mirrors.ts";
+export { MigrationMonitor } from "./migration/monitor.ts";
+export { type DiskNode, presentNodes, processFacts, type RunningMachine, sizesOf } from "./migration/running.ts";
 export type { Relay } from "./migration/source.ts";
 export type { MigrationTarget } from "./migration/target.ts";
 export { type Line, MonitorAccess } from "./monitors.ts";

@@ -76,6 +76,11 @@ export function fileNode({ path, direct, device }: Disk, ioUring: boolean): obje
   };
 }
 
+/** @param file its protocol node, or the name of one */
+export function diskNode(name: string, file: object | string): Record<string, unknown> {
+  return { driver: "raw", "node-name": name, discard: "unmap", "detect-zeroes": "unmap", file };
+}
+
 export function readOnlyNode(name: string, filename: string): string[] {
   return json("-blockdev", imageNode(name, filename));
 }
@@ -107,7 +112,7 @@ export function diskOf(
   backends: DiskBackends,
 ): { node: Record<string, unknown>; settings: object } {
   const [drive, file] = [nodeName(device), fileNode(disk, backends.ioUring)];
-  const node = { driver: "raw", "node-name": drive, discard: "unmap", "detect-zeroes": "unmap", file };
+  const node = diskNode(drive, file);
   // A failed write pauses the machine and is repeated, so a full pool damages no file system.
   const common = { drive, serial: disk.volume.slice(0, 20), "write-cache": "on", werror: "stop" };
   return { node, settings: { ...diskModel(device, backends), ...common } };

@@ -21,6 +21,7 @@ import {
 import { guestId } from "../names.ts";
 import { HostUnits, UNIT_STATES, type UnitStatus } from "../units.ts";
 import { removeDeviceNodes } from "./device-nodes.ts";
+import { DiskSwitches } from "./disk-switches.ts";
 import { describeRunning, inspectMachine } from "./inspect.ts";
 import { type LaunchParts, launchMachine, permitOf } from "./launch.ts";
 import { LiveChanges } from "./live-changes.ts";
@@ -40,6 +41,7 @@ const START_WITHIN_MS = 30_000;
 export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implements GuestDriver<MachineSpec> {
   readonly name = "QEMU";
   readonly hotPlug: LiveChanges;
+  readonly switcher: DiskSwitches;
   readonly #units: HostUnits;
   readonly #parts: LaunchParts;
 
@@ -53,6 +55,12 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
       monitors: this.monitors,
       pidOf: (guest) => this.pidOf(guest),
       whenUndisturbed: (key, work) => this.whenUndisturbed(key, work),
+    });
+    this.switcher = new DiskSwitches({
+      ...this.parts,
+      monitors: this.monitors,
+      isStopped: (key) => this.isGone(machineProcess(key)),
+      afterHolds: (key, work) => this.quiesce.afterHolds(key, work),
     });
   }
 

@@ -1,4 +1,4 @@
-import type { Guest } from "../../../crds/index.ts";
+import { type Guest, placedVolumes } from "../../../crds/index.ts";
 import type { Clock } from "../../../lib/clock.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Logger } from "../../../lib/log.ts";
@@ -80,8 +80,8 @@ export function requireNamedNetworks({ spec }: Guest, { definition }: RunningMac
 }
 
 /** Such a volume has no copies, and what another node has of it counts for nothing. */
-export function beginsEmpty({ spec }: Guest, { volume, storage }: VolumeRef): boolean {
-  return (spec.volumes ?? []).some(
+export function beginsEmpty(guest: Guest, { volume, storage }: VolumeRef): boolean {
+  return placedVolumes(guest).some(
     ({ name, storageName, ifMissing }) => name === volume && storageName === storage && ifMissing === "CreateEmpty",
   );
 }

@@ -75,10 +75,20 @@ export async function connectMirror(
   socket: string,
   isHeld: boolean,
 ): Promise<void> {
-  const link = named("link", node);
   const server = { type: "unix", path: socket };
   const options = { discard: "unmap", cache: { "no-flush": true } };
-  await qmp.run("blockdev-add", { driver: "nbd", "node-name": link, server, export: node, ...options });
+  await qmp.run("blockdev-add", { driver: "nbd", "node-name": linkOf(node), server, export: node, ...options });
+  await mirrorToLink(qmp, node, isHeld);
+}
+
+/** The name of the block node to which a disk's mirror writes. `dropMirrors` removes it. */
+export function linkOf(node: string): string {
+  return named("link", node);
+}
+
+/** As `connectMirror`, when the link exists. */
+export async function mirrorToLink(qmp: MigrationMonitor, node: string, isHeld: boolean): Promise<void> {
+  const link = linkOf(node);
   if (!isHeld) return startMirror(qmp, node, link, "full");
   await qmp.run("blockdev-reopen", { options: [out(node, link)] });
   await qmp.run("blockdev-del", { "node-name": named("null", node) });
@@ -89,9 +99,43 @@ export async function connectMirror(
 export async function bytesLeft(qmp: MigrationMonitor): Promise<number> {
   const jobs = await soundJobs(qmp);
   if (jobs.length === 0) return 0;
-  const bitmaps = (await nodes(qmp)).flatMap((node) => node["dirty-bitmaps"] ?? []);
-  const dirty = bitmaps.reduce((sum, { name, count }) => sum + (name === undefined ? count : 0), 0);
+  const dirty = dirtyBytes(await nodes(qmp));
   return Math.max(dirty, ...jobs.map((job) => job["total-progress"] - job["current-progress"]));
+}
+
+/** As `bytesLeft`, for each disk. A job that has not begun to count has all of it left. */
+export async function progressOf(qmp: MigrationMonitor, disks: readonly DiskNode[]) {
+  const [jobs, all] = [await soundJobs(qmp), await nodes(qmp)];
+  return disks.map(({ node, size }) => {
+    const job = jobs.find(({ id }) => id === named("job", node));
+    if (job === undefined) throw mirrorFailed(undefined);
+    const totalBytes = job["total-progress"] || (job.status === "ready" ? 0 : size);
+    const dirty = dirtyBytes(all.filter((each) => each["node-name"] === node));
+    return { leftBytes: Math.max(dirty, totalBytes - job["current-progress"]), totalBytes };
+  });
+}
+
+/** Resolves when the mirrors have written everything, and leaves them running. Only a paused job has no write in flight. */
+export async function drainMirrors(
+  qmp: MigrationMonitor,
+  disks: readonly DiskNode[],
+  signal: AbortSignal,
+): Promise<void> {
+  await qmp.until(async () => {
+    if (!(await allAre(qmp, "ready")) || dirtyBytes(await nodes(qmp)) > 0) return false;
+    for (const { node } of disks) await qmp.run("job-pause", { id: named("job", node) });
+    try {
+      await qmp.until(() => allAre(qmp, "standby"), signal);
+      return dirtyBytes(await nodes(qmp)) === 0;
+    } finally {
+      for (const { node } of disks) await qmp.run("job-resume", { id: named("job", node) });
+    }
+  }, signal);
+}
+
+function dirtyBytes(of: readonly BlockNode[]): number {
+  const bitmaps = of.flatMap((node) => node["dirty-bitmaps"] ?? []);
+  return bitmaps.reduce((sum, { name, count }) => sum + (name === undefined ? count : 0), 0);
 }
 
 /**

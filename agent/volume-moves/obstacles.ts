@@ -1,0 +1,69 @@
+/** Why the volumes of a guest cannot move at present, as far as its objects say. Pure. */
+import {
+  type Cluster,
+  type Guest,
+  type HAResource,
+  nodeOfDisk,
+  pendingVolumes,
+  type ReplicationJob,
+  type VolumeMove,
+  volumesOf,
+  whyNotMovable,
+} from "../../crds/index.ts";
+import { copyOnTarget, targetOf } from "../replication/index.ts";
+import type { Obstacle } from "./reports.ts";
+
+export interface MoveView {
+  readonly node: string;
+  readonly guest: Guest;
+  readonly cluster: Cluster;
+  /** Those of the guest. */
+  readonly jobs: readonly ReplicationJob[];
+  readonly record: HAResource["status"];
+  readonly isMirrored: boolean;
+  /** See `HostMemory.keepsDevices`. */
+  readonly isSpecRestored: boolean;
+}
+
+export function waiting(why: string): Obstacle {
+  return { reason: "Waiting", message: `the move waits: ${why}` };
+}
+
+/** A move that has begun ends for these too. */
+export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstacle | undefined {
+  const { node, guest, record, isSpecRestored } = view;
+  const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
+  if (refusal !== undefined) return refusal;
+  if (isSpecRestored)
+    return waiting("the spec may be from a backup of etcd; apply the current one, or restart the guest to accept it");
+  if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
+  const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
+  if (elsewhere === undefined) return undefined;
+  return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);
+}
+
+/** The jobs that must have the new disks before the switch. */
+export function copyingJobs({ node, jobs }: Pick<MoveView, "node" | "jobs">): ReplicationJob[] {
+  return jobs.filter(
+    (job) =>
+      job.metadata.deletionTimestamp === undefined &&
+      !job.spec.suspend &&
+      (job.status?.sourceNodeName !== node || targetOf(job) !== node),
+  );
+}
+
+/** Snapshots wait during a move, so it begins only if its last runs are likely to be short. */
+export function obstacleToRuns(view: MoveView): Obstacle | undefined {
+  const { node, guest, cluster } = view;
+  const pending = volumesOf(guest).find(({ name }) => pendingVolumes(guest).has(name))?.name;
+  if (pending !== undefined) return waiting(`volume "${pending}" is being added`);
+  const isLocal = (storage: string) => !cluster.spec.storages?.some(({ name, shared }) => name === storage && shared);
+  const hasCopies = volumesOf(guest).some(({ replicate, storageName }) => replicate && isLocal(storageName));
+  const job = copyingJobs(view).find(
+    (each) =>
+      each.status?.sourceNodeName !== node ||
+      each.status.jobId === undefined ||
+      (hasCopies && (copyOnTarget(each) === undefined || (each.status.failCount ?? 0) > 0)),
+  );
+  return job && waiting(`ReplicationJob "${job.metadata.name}" needs a successful run; repair or suspend it`);
+}

@@ -1,0 +1,46 @@
+import type { Guest } from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+import type { NodeCaches } from "../caches.ts";
+import type { Guests, GuestWatch, HostMemory } from "../guests/index.ts";
+import type { Inventory } from "../inventory/index.ts";
+import type { NodeAgentOptions } from "../options.ts";
+import type { NodeReplication } from "../replication/index.ts";
+import type { GuestLocks, TransferSlots } from "../runtime/index.ts";
+import type { StorageDriver, Storages, VolumeRef } from "../storage/index.ts";
+import type { DiskCopier } from "./disk-copier.ts";
+import type { MoveReports } from "./reports.ts";
+
+export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
+  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guest" | "guests" | "jobs" | "readable" | "record">;
+  readonly storages: Pick<Storages, "of" | "replicatedVolumes">;
+  readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
+  readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;
+  readonly memory: HostMemory;
+  readonly inventory: Pick<Inventory, "disksOf">;
+  readonly locks: GuestLocks;
+  readonly slots: TransferSlots;
+  readonly replication: Pick<NodeReplication, "sendMoved">;
+  readonly copier: DiskCopier;
+  readonly moveReports: MoveReports;
+  /** A RecoveryPoint is due. */
+  readonly onRetired: () => void;
+}
+
+/** @throws QuorateError StorageMissing */
+export function driverOf({ storages, node }: MoveParts, { storage }: VolumeRef): StorageDriver {
+  const driver = storages.of(storage);
+  if (driver !== undefined) return driver;
+  throw new QuorateError("StorageMissing", `storage "${storage}" is not on ${node}; see Cluster.spec.storages`);
+}
+
+/** Keeps a disk or copy as a RecoveryPoint. */
+export async function retire(parts: MoveParts, ref: VolumeRef & { readonly guest?: string }): Promise<void> {
+  const driver = driverOf(parts, ref);
+  await driver.requireGuest(ref, ref.guest);
+  await driver.branches?.retire(ref, parts.clock.wallMs());
+  parts.onRetired();
+}
+
+export function storageInStatus({ status }: Guest, volume: string): string | undefined {
+  return status?.volumes?.find(({ name }) => name === volume)?.storageName;
+}

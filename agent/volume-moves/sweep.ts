@@ -1,0 +1,59 @@
+/** Removes what this host has of a guest's volumes on storages that they have left, or were going to move to. */
+import { GUESTS, type Guest, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
+import type { VolumeState } from "../storage/index.ts";
+import { type MoveParts, retire, storageInStatus } from "./parts.ts";
+
+/** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
+export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
+  const { volumeMoves: shown, volumes = [], nodeName } = guest.status ?? {};
+  if (shown === undefined && !volumes.some(({ moveCount }) => moveCount)) return undefined;
+  const [disks, moves] = [inventory.disksOf(guest), volumeMoves(guest)];
+  const isStray = (volume: string, storage: string) =>
+    storage !== storageInStatus(guest, volume) &&
+    !moves.some((it) => it.name === volume && it.targetStorageName === storage);
+  const hasStrays = disks.some(({ volume, storageName }) => isStray(volume, storageName));
+  return JSON.stringify([volumes.map(({ storageName }) => storageName), moves, nodeName === node, hasStrays && disks]);
+}
+
+export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
+  const { client, namespace, node, caches, memory, storages, locks, log } = parts;
+  const read = await client.get(GUESTS, { namespace, name });
+  const vmid = read?.status?.vmid;
+  if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined) return;
+  // After a restore of etcd, the status may name the storage that was left.
+  const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
+  const moves = volumeMoves(guest);
+  for (const { name: volume, storageName } of volumesOf(guest)) {
+    if (storageInStatus(read, volume) !== storageName) continue;
+    const [valid] = (await storages.of(storageName)?.inspect([{ vmid, volume }])) ?? [];
+    if (valid?.exists !== true) continue;
+    for (const { name: storage } of caches.cluster()?.spec.storages ?? []) {
+      const driver = storages.of(storage);
+      const ref = { vmid, volume, storage, guest: uid };
+      const isWanted = moves.some((move) => move.name === volume && move.targetStorageName === storage);
+      if (driver === undefined || storage === storageName || isWanted || (driver.shared && !isOwner)) continue;
+      // A pool that is being replaced may be gone already.
+      const [stray] = await driver.inspect([ref]).catch(() => []);
+      if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
+      if (stray?.exists !== true || rank(stray) > rank(valid)) continue;
+      if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
+      using _readers = await locks.acquire(name, { operation: "Rewind", timeoutMs: 60_000 });
+      if (stray.replicaOf !== undefined && addsNothing(stray, valid))
+        await driver.replication?.remove(ref, stray.replicaOf);
+      else await retire(parts, ref);
+      log.info({ guest: name, volume, storage }, "the volume was removed from a storage that it does not use");
+    }
+  }
+}
+
+/** A disk without a lineage, such as a shared one, counts as the newest if it is valid. One that is not is kept anyway. */
+function rank({ replicaOf, stamp, versions }: VolumeState): number {
+  const lineage = replicaOf === undefined ? stamp && { run: stamp.run, final: true } : versions.at(-1)?.stamp;
+  return lineage === undefined ? Number.NaN : rankOf(lineage);
+}
+
+/** The valid disk has the copy's history, apart from its last state. */
+function addsNothing({ versions }: VolumeState, valid: VolumeState): boolean {
+  const isKept = (name: string) => valid.versions.some((version) => version.name === name);
+  return versions.every(({ job, name }, i) => job !== undefined && (i === versions.length - 1 || isKept(name)));
+}

@@ -1,0 +1,166 @@
+import { isDeepStrictEqual } from "node:util";
+import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../crds/index.ts";
+import { TaskRunner } from "../../kube/index.ts";
+import { classify } from "../../lib/errors.ts";
+import type { GuestLock } from "../runtime/index.ts";
+import { Attempt } from "./attempt.ts";
+import { Journals } from "./journal.ts";
+import { obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
+import type { MoveParts } from "./parts.ts";
+import type { Obstacle } from "./reports.ts";
+import { decide, finish } from "./settle.ts";
+import { sweep, sweepFingerprint } from "./sweep.ts";
+import { viewOf } from "./view.ts";
+
+const MOVE = { operation: "VolumeMove" } as const;
+/** An attempt may copy for hours before it fails, and snapshots wait meanwhile. */
+const AFTER_COPY = { baseMs: 20_000, maxMs: 3_600_000 };
+const OTHERWISE = { baseMs: 2_000, maxMs: 30_000 };
+/** These end an attempt before it copies, or are no fault of it. */
+const CHEAP = ["Waiting", "Aborted", "WrongNode", "NoSpace", "SnapshotsInTheWay", "Mirrored", "StorageMissing"];
+
+/** Schedules the storage moves of this node's guests, and the removal of what moves have left here. */
+export class VolumeMoves {
+  readonly #parts: MoveParts;
+  readonly #journals: Journals;
+  readonly #moves: TaskRunner;
+  readonly #settles: TaskRunner;
+  readonly #sweeps: TaskRunner;
+  readonly #attempts = new Map<string, Attempt>();
+  #begun: Promise<void> | undefined;
+
+  constructor(parts: MoveParts) {
+    const { host, namespace, node, clock, caches, locks, log } = parts;
+    const onEnd = (guest: string, { error }: { error?: Error }) => {
+      if (error !== undefined) log.warn({ guest }, `storage move: ${error.message}`);
+      locks.refresh();
+    };
+    const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);
+    this.#parts = parts;
+    this.#journals = new Journals(host, namespace);
+    this.#moves = new TaskRunner({ name: "volume-moves", clock, backoff, onEnd });
+    this.#settles = new TaskRunner({ name: "volume-move-ends", clock, backoff: () => OTHERWISE, onEnd });
+    this.#sweeps = new TaskRunner({ name: "volume-sweeps", clock, onEnd });
+    locks.addState((name) => {
+      const isUnfinished = (this.#journals.get(name)?.phase ?? "Copying") !== "Copying";
+      return isUnfinished && caches.guest(name)?.status?.nodeName === node
+        ? { operation: "UnfinishedSwitch" }
+        : undefined;
+    });
+  }
+
+  /** Before any other operation, and without the API server: resumes the machines that an earlier agent has left paused. */
+  begin(): Promise<void> {
+    this.#begun ??= this.#journals.load().then(async () => {
+      // `tick` repeats what fails.
+      await Promise.allSettled(this.#journals.guests().map((name) => this.#decide(name)));
+    });
+    return this.#begun;
+  }
+
+  /** Called about once a second. */
+  async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
+    const { node, caches, guests } = this.#parts;
+    for (const name of this.#journals.guests()) this.#settleLater(name);
+    for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
+    for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
+    if (!isQuorate || !caches.continues() || !caches.readable) return;
+    const isRestored = findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
+    for (const guest of caches.guests()) {
+      const { name } = guest.metadata;
+      if (guest.status?.nodeName === node) await this.#reconcile(guests.latest(guest), signal);
+      const fingerprint = isRestored || this.#isBusy(name) ? undefined : sweepFingerprint(this.#parts, guest);
+      if (fingerprint !== undefined && this.#sweeps.isDue(name, fingerprint))
+        this.#sweeps.start(name, fingerprint, () => sweep(this.#parts, guest));
+    }
+  }
+
+  /** To be called after the signal has aborted. */
+  async idle(): Promise<void> {
+    await Promise.all([this.#moves.idle(), this.#settles.idle(), this.#sweeps.idle()]);
+  }
+
+  async #reconcile(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { guests, locks, memory, moveReports } = this.#parts;
+    const { name, generation } = guest.metadata;
+    const moves = volumeMoves(guest);
+    if (moves.length === 0) return this.#cancel(name);
+    const view = await viewOf(this.#parts, guest);
+    const attempt = this.#attempts.get(name);
+    if (attempt !== undefined) {
+      const isWanted = attempt.moves.every((move) => moves.some((other) => isDeepStrictEqual(move, other)));
+      if (!isWanted || obstacleTo(attempt.moves, view) !== undefined) this.#cancel(name);
+      return;
+    }
+    const isRunning = guests.running(name);
+    const isKnown =
+      isRunning !== "unknown" && isDeepStrictEqual(moves, volumeMoves(await memory.complete(guest, isRunning)));
+    if (!isKnown || this.#isBusy(name)) return;
+    const fingerprint = JSON.stringify([moves, generation, isRunning]);
+    const busy = locks.whyBusy(name, MOVE);
+    const obstacle =
+      obstacleTo(moves, view) ?? obstacleToRuns(view) ?? (busy === undefined ? undefined : waiting(busy));
+    const lock = obstacle === undefined && this.#moves.isDue(name, fingerprint);
+    if (lock) this.#moves.start(name, fingerprint, (stop) => this.#move(guest, AbortSignal.any([signal, stop])));
+    moveReports.obstacle(name, obstacle ?? this.#lastFailure(name, fingerprint));
+  }
+
+  #lastFailure(name: string, fingerprint: string): Obstacle | undefined {
+    const task = this.#moves.get(name);
+    const error = task?.fingerprint === fingerprint ? task.error : undefined;
+    return error?.reason === "Aborted" ? waiting(error.message) : error;
+  }
+
+  async #move(guest: Guest, signal: AbortSignal): Promise<void> {
+    const { locks, moveReports } = this.#parts;
+    const { name } = guest.metadata;
+    using lock: GuestLock = await locks.acquire(name, MOVE, signal);
+    try {
+      const attempt = new Attempt(this.#parts, this.#journals, guest, lock);
+      this.#attempts.set(name, attempt);
+      await attempt.run();
+    } catch (error) {
+      throw lock.signal.aborted ? classify(lock.signal.reason) : error;
+    } finally {
+      this.#attempts.delete(name);
+      // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for it.
+      const journal = await this.#decide(name).catch(() => undefined);
+      if (journal?.phase === "Recorded") await finish(this.#parts, this.#journals, journal).catch(() => undefined);
+      moveReports.ended(name);
+    }
+  }
+
+  #settleLater(name: string): void {
+    const { locks, moveReports } = this.#parts;
+    const journal = this.#journals.get(name);
+    const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
+    if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
+    // The mirrors of a migration have the same names. A switch holds the guest by its state.
+    const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined;
+    const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
+    if (needsLock && lock === undefined) return;
+    this.#settles.start(name, "", async () => {
+      try {
+        const decided = await decide(this.#parts, this.#journals, journal).finally(() => lock?.release());
+        await finish(this.#parts, this.#journals, decided);
+      } catch (error) {
+        moveReports.obstacle(name, classify(error));
+        throw error;
+      }
+    });
+  }
+
+  async #decide(name: string) {
+    const journal = this.#journals.get(name);
+    return journal && decide(this.#parts, this.#journals, journal);
+  }
+
+  #isBusy(name: string): boolean {
+    return this.#journals.get(name) !== undefined || this.#moves.isRunning(name) || this.#sweeps.isRunning(name);
+  }
+
+  #cancel(name: string): void {
+    void this.#moves.cancel(name);
+    this.#parts.moveReports.obstacle(name, undefined);
+  }
+}
