@@ -19,6 +19,7 @@ export {
   linkOf,
   mirrorToLink,
   progressOf,
+  retainFiles,
 } from "./migration/mirrors.ts";
 export { MigrationMonitor } from "./migration/monitor.ts";
 export { type DiskNode, presentNodes, processFacts, type RunningMachine, sizesOf } from "./migration/running.ts";

@@ -20,6 +20,7 @@ import {
   mirrorToLink,
   presentNodes,
   progressOf,
+  retainFiles,
   UEFI_VARIABLES_NODE,
 } from "../machine/index.ts";
 import { guestId, invalid } from "../names.ts";
@@ -154,6 +155,7 @@ class Mirrors implements DiskMirrors {
       await qmp.run("stop");
     });
     await finishMirrors(qmp, this.#disks(), signal);
+    await retainFiles(qmp, this.#disks());
     const options = this.#disks().map(({ node, size }, i) => {
       const file = fileName(this.#id, i);
       return node === UEFI_VARIABLES_NODE ? { driver: "raw", "node-name": node, size, file } : diskNode(node, file);

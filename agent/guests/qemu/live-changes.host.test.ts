@@ -225,6 +225,63 @@ describe("a running machine", { skip }, () => {
     assert.deepEqual(await changes(guest), [[], ["volumes"]]);
   });
 
+  test("switches its disks to other files with every write, and still migrates live", async () => {
+    const volumes = [disk("root", { limits: { writeIops: 5000 } }), disk("data", { bus: "SCSI" })];
+    const guest = await start(n1, machine({ hotPlug: "Enabled" }, { volumes, hasLimits: true }));
+    await n1.guests.reconcile(guest);
+    const [before, signal] = [await observed(n1), AbortSignal.timeout(120_000)];
+    const devices = { root: "volume-root/virtio-backend", data: "volume-data" };
+    let written = "";
+    const write = async (letter) => {
+      const line = `"write -P ${letter.charCodeAt(0)} ${written.length * 4096} 4096"`;
+      for (const device of Object.values(devices))
+        await n1.qmp("human-monitor-command", { "command-line": `qemu-io -d /machine/peripheral/${device} ${line}` });
+      written += letter;
+    };
+    const letters = (node, folder) => node.sh(`cat ${folder}/vm-100-* | tr -d '\\0' | tr -s A-Z`);
+    const mirrorTo = async (id, heldFrom?) => {
+      await n1.sh(`mkdir /run/pool/${id}; cd /run/pool/${id}; truncate -s 1M vm-100-root vm-100-data`);
+      const mirrors = await n1.guests.switcher(guest).open(guest, id);
+      await mirrors.hold(heldFrom ? ["root", "data"] : [], signal);
+      if (heldFrom) await n1.sh(`cp ${heldFrom}/vm-100-* /run/pool/${id}`).then(() => write("H"));
+      await mirrors.start(volumes.map(({ volume }) => ({ volume, path: `/run/pool/${id}/vm-100-${volume}` })));
+      return mirrors;
+    };
+    const settled = async (id) => {
+      const switcher = n1.agent().switcher(guest);
+      const isSwitched = await switcher.settle(guest, id);
+      await switcher.resume(guest, {});
+      assert.deepEqual([(await n1.qmp("query-status")).status, await observed(n1)], ["running", before]);
+      return isSwitched;
+    };
+
+    await write("A");
+    {
+      using cancelled = await mirrorTo("a");
+      await write("B");
+      await cancelled.drain(signal);
+      assert.equal(await letters(n1, "/run/pool/a"), "ABAB");
+    }
+    assert.equal(await settled("a"), false);
+    for (const [id, heldFrom] of [["b"], ["c", "/run/pool/b"]]) {
+      {
+        using mirrors = await mirrorTo(id, heldFrom);
+        await write("C");
+        await mirrors.switchOver(signal);
+      }
+      assert.equal(await settled(id), true);
+      await write("D");
+      assert.equal(await letters(n1, `/run/pool/${id}`), written + written);
+    }
+    assert.deepEqual([await letters(n1, "/run/pool/a"), await letters(n1, "/run/pool/b")], ["ABAB", "ABCDHCABCDHC"]);
+
+    await migrate(n1, n2, guest);
+    assert.equal(
+      await n2.sh("cat $(find /run/pool -type f -size +1000k) | tr -d '\\0' | tr -s A-Z"),
+      written + written,
+    );
+  });
+
   test("changes bridge and CD without hotPlug, unless an earlier release has started it", async () => {
     const guest = await start(n1, machine({ networks: [lan], cdDrives: [{ name: "cd", image: "a" }] }));
     const pending = async (spec) => (await n1.guests.reconcile(withSpec(guest, spec))).pendingChanges;
@@ -303,5 +360,41 @@ describe("a running machine", { skip }, () => {
       assert.equal(await n2.inGuest("echo 3 >/proc/sys/vm/drop_caches; head -c7 /dev/vdb"), "written");
       await settle(n2, { ...withSpec(guest, { networks: [] }), volumes: without.volumes });
       assert.equal(await n2.inGuest("echo $(ls /sys/class/net; ls /dev/vd?)"), "lo /dev/vda");
+    });
+
+  if (LONG)
+    test("of Linux writes throughout repeated switches of its disks", {
+      skip: !tinyImages(),
+    }, async () => {
+      const plain = tinyMachine({ hotPlug: "Enabled" });
+      const limits = { writeIops: 500 };
+      const volumes = [...plain.volumes, disk("data", { limits }), disk("other")];
+      const guest = await start(n1, { ...plain, volumes, hasLimits: true });
+      await n1.guests.reconcile(guest);
+      await n1.untilBooted();
+      const record = "echo $i | dd of=/dev/vdb seek=$((i%2000)) conv=sync,fsync 2>/dev/null";
+      await n1.inGuest(
+        `i=0; (until [ -e /end ]; do ${record}; i=$((i+1)); done; echo $i >/count) >/dev/null 2>&1 & true`,
+      );
+      const [switcher, signal] = [n1.guests.switcher(guest), AbortSignal.timeout(300_000)];
+      const sizes = await switcher.volumes(guest);
+      for (const id of "abcdef") {
+        const disks = [...sizes.keys()].map((volume) => ({ volume, path: `/run/pool/${id}-${volume}` }));
+        for (const { volume, path } of disks) await n1.sh(`truncate -s ${sizes.get(volume)} ${path}`);
+        {
+          using mirrors = await switcher.open(guest, id);
+          await mirrors.start(disks);
+          const release = await n1.guests.quiesce(guest, "Pause");
+          await mirrors.drain(signal).finally(release);
+          await n1.inGuest("sleep 1");
+          await mirrors.switchOver(signal);
+        }
+        assert.equal(await switcher.settle(guest, id), true);
+        await switcher.resume(guest, {});
+      }
+      const count = Number(await n1.inGuest("touch /end; until [ -s /count ]; do sleep 1; done; cat /count"));
+      const records = (await n1.sh("tr -d '\\0' </run/pool/f-data | sort -n")).split("\n").map(Number);
+      assert.ok(count > 6);
+      assert.deepEqual(records, [...Array(count).keys()].slice(-2000));
     });
 });

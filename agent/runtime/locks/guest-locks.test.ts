@@ -7,28 +7,32 @@ import { type GuestLock, GuestLocks, type LockRequest } from "./guest-locks.ts";
 
 /** Rows hold the guest. Columns request it, in the order of `OPERATIONS`: runs (.), Waits, Refused, Aborts. */
 const EXPECTED = {
-  Start: "RR.....RR....W..W",
-  Lineage: "RR......W....W..W",
-  Replication: "........A...AAW..",
-  Mirror: "...W....A...AAW..",
-  Snapshot: "....W...W.WWWWW.W",
-  Backup: ".....W..W.WWWWW.W",
-  BackupUpload: "...............A.",
-  RestoreDownload: "A......W.AAAAA...",
-  Restore: "RRWWWW..WWWWWWW.W",
-  MigrationTransfer: ".......RRR...AR.R",
-  MigrationMemory: "R...WW.RRRRRRWR.W",
-  MigrationShutdown: "R...WW.RRRRRRWR.W",
-  MigrationCutover: "R.WWWW.RRRRRRWR.W",
-  Promotion: "RRWWWW.RRWWWWWW.W",
-  Removal: "..WWWW..WWWWWWW..",
-  Rewind: "......W..........",
-  VolumeChange: "R...WW..WWWWWW..W",
-  Arrival: "R.WWWW.RRWWWW.W.W",
-  Departure: "...WRW.RR.....R.W",
-  Handover: ".......RR.......W",
-  Standby: "..RRRR.RR.......R",
-  Activation: "..WWWW.WW.......W",
+  Start: "RR.....RR....W..WW.W",
+  Lineage: "RR......W....W..WW.W",
+  Replication: "........A...AAW....A",
+  Mirror: "...W....A...AAW....A",
+  Snapshot: "....W...W.WWWWW.WW.W",
+  Backup: ".....W..W.WWWWW.W..W",
+  BackupUpload: "...............A...W",
+  RestoreDownload: "A......W.AAAAA...W.W",
+  Restore: "RRWWWW..WWWWWWW.WW.W",
+  MigrationTransfer: ".......RRR...AR.RW.W",
+  MigrationMemory: "R...WW.RRRRRRWR.WW.W",
+  MigrationShutdown: "R...WW.RRRRRRWR.WW.W",
+  MigrationCutover: "R.WWWW.RRRRRRWR.WW.W",
+  Promotion: "RRWWWW.RRWWWWWW.WW.W",
+  Removal: "..WWWW..WWWWWWW..W.W",
+  Rewind: "......W..........W.W",
+  VolumeChange: "R...WW..WWWWWW..W..W",
+  VolumeMove: "AA..W..AAAAAAA...W.W",
+  VolumeMoveRestart: "RA..W..AAAAAAA...W.W",
+  VolumeSwitch: "RRWWWW.RWWWWWWW.WW.W",
+  Arrival: "R.WWWW.RRWWWW.W.WW.W",
+  Departure: "...WRW.RR.....R.WW.W",
+  Handover: ".......RR.......WW.W",
+  Standby: "..RRRR.RR.......RW.W",
+  Activation: "..WWWW.WW.......WW.W",
+  UnfinishedSwitch: "RRWWWW.RWWWWWWW.WW.W",
 } satisfies Record<Operation | State, string>;
 const operations = Object.keys(OPERATIONS) as Operation[];
 
@@ -79,13 +83,14 @@ describe("the conflict table", () => {
   });
 
   it("has no deadlock for operations that hold one lock while they request the next", () => {
+    // A switch is requested only with the lock of a move, which both abort.
     for (const [held, next] of [
       ["MigrationTransfer", "MigrationCutover"],
       ["RestoreDownload", "Restore"],
     ] as const)
-      for (const operation of operations) {
+      for (const operation of operations.filter((each) => each !== "VolumeSwitch")) {
         const waits = conflictOf({ operation: held, target: "n2" }, { operation, target: "n2" }) === "Waits";
-        if (waits && ["Replication", "RestoreDownload"].includes(operation))
+        if (waits && ["Replication", "RestoreDownload", "VolumeMove"].includes(operation))
           assert.notEqual(conflictOf({ operation }, { operation: next }), "Waits");
         else assert.notEqual(conflictOf({ operation: held }, { operation }), "Waits");
       }

@@ -10,7 +10,7 @@ import type { DiskNode } from "./running.ts";
 const GRANULARITY = 4096;
 const PREFIX = "move-";
 /** In the order in which they can be deleted. */
-const NODES = ["out", "link", "null"] as const;
+const NODES = ["out", "link", "null", "old"] as const;
 
 interface Job {
   readonly id: string;
@@ -157,6 +157,16 @@ export async function finishMirrors(
     if (failed !== undefined || jobs.length !== disks.length) throw mirrorFailed(failed);
     return jobs.every(({ status }) => status === "concluded");
   }, signal);
+}
+
+/** Keeps the disks' protocol nodes until `dropMirrors`: QEMU 7.2 aborts if `blockdev-reopen` frees a node that has an I/O thread. */
+export async function retainFiles(qmp: MigrationMonitor, disks: readonly DiskNode[]): Promise<void> {
+  type Statistics = { "node-name"?: string; parent?: Statistics };
+  const all = await qmp.run<Statistics[]>("query-blockstats", { "query-nodes": true });
+  for (const { node } of disks) {
+    const file = all.find((each) => each["node-name"] === node)?.parent?.["node-name"];
+    await qmp.run("blockdev-add", { driver: "raw", "node-name": named("old", node), file });
+  }
 }
 
 /** Removes whatever a migration has left. Close its sockets first: a job that waits for a silent target cannot be cancelled. */
