@@ -204,7 +204,8 @@ async function replace(host: Host, { ref, storage, image, sizeBytes }: Downloade
   const { path } = await storage.activate(ref, guest, ref.fileSystem);
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: TIMEOUT_MS });
   if (ref.fileSystem === undefined) await run("chmod", "0600", "--", image);
-  if (storage.branches !== undefined) return storage.branches.replace(ref, image, wallMs);
+  if (storage.replication !== undefined && storage.branches !== undefined)
+    return storage.branches.replace(ref, image, wallMs);
   await run("ln", "--", path, `${path}.before-${compactTime(wallMs)}`);
   await run("mv", "-T", "--", image, path);
   await run("sync", "--file-system", "--", path);

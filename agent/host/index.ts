@@ -1,5 +1,6 @@
 /** Runs commands and writes files on the host the agent serves. */
 
+export { unbindElsewhere } from "./bind-mounts.ts";
 export { outermostSubvolumes, readSubvolume, SUBVOLUME_INODE, type Subvolume } from "./btrfs-subvolumes.ts";
 export { BLOCK_BYTES, differingBlocks } from "./differing-blocks.ts";
 export { suitsDirectIo } from "./direct-io.ts";

@@ -39,7 +39,7 @@ const REPLICATION: Effects<ReplicationStorage> = {
   ...all(null, "mark", "moveCursor", "holdsOn", "hold", "release", "usedBytes"),
 };
 const BRANCHES: Effects<KeptBranches> = {
-  ...all(ofVolume, "replace", "show"),
+  ...all(ofVolume, "replace", "retire", "show"),
   destroy: () => ({}),
   ...all(null, "list", "poolBytes", "open", "close"),
 };

@@ -9,7 +9,7 @@ import { openZfs } from "./zfs/index.ts";
  * Opens a storage of `Cluster.spec.storages` on this host. Touches nothing yet. Undefined if a required setting is missing.
  * @throws QuorateError InvalidDataset, InvalidPath (user)
  */
-export type OpenStorage = (host: Host, storage: ClusterStorage) => StorageDriver | undefined;
+export type OpenStorage = (host: Host, storage: ClusterStorage, node: string) => StorageDriver | undefined;
 
 /** Drivers by `spec.storages[].type`. */
 export const STORAGE_DRIVERS: Readonly<Record<string, OpenStorage>> = {

@@ -24,7 +24,12 @@ export function withRewind(driver: StorageDriver, interrupt: InterruptReaders): 
         setAside: repeated(replication.setAside.bind(replication)),
       }),
     }),
-    ...(branches && { branches: replacing(branches, { replace: repeated(branches.replace.bind(branches)) }) }),
+    ...(branches && {
+      branches: replacing(branches, {
+        replace: repeated(branches.replace.bind(branches)),
+        retire: repeated(branches.retire.bind(branches)),
+      }),
+    }),
   });
 }
 

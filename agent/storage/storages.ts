@@ -39,7 +39,7 @@ export class Storages {
     if (storage === undefined || (storage.nodeNames !== undefined && !storage.nodeNames.includes(this.#options.node)))
       return undefined;
     const { host, drivers = STORAGE_DRIVERS, interruptReaders } = this.#options;
-    const driver = named(drivers, storage.type)?.(host, storage);
+    const driver = named(drivers, storage.type)?.(host, storage, this.#options.node);
     if (driver === undefined) return undefined;
     const watched = this.#listener ? withChanges(driver, this.#listener) : driver;
     return interruptReaders ? withRewind(watched, interruptReaders) : watched;

@@ -8,6 +8,7 @@
  *       versions/NAME/     the versions in between
  */
 
+import { QuorateError } from "../../../lib/errors.ts";
 import { number, record, StateFile, text } from "../../runtime/index.ts";
 import { DISK_FILE, fileSize, replaceDiskFile } from "../disk-file.ts";
 import { copyDifferences } from "../file-system.ts";
@@ -31,7 +32,11 @@ import {
   type VolumeRecord,
 } from "./btrfs-volume.ts";
 
-type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes"> & { readonly isFileSystem?: true | undefined };
+type BranchRecord = Pick<KeptBranch, "guest" | "cause" | "bytes"> & {
+  readonly isFileSystem?: true | undefined;
+  /** Of the volume that it was made of. */
+  readonly incarnation?: string;
+};
 
 export const BRANCH = new StateFile<BranchRecord>(record({ cause: text, bytes: number }), {
   reason: "StorageFailed",
@@ -50,7 +55,7 @@ export class BtrfsKept implements KeptBranches {
   /** Keeps all that the volume has after `base`, and changes nothing of it. @returns the folder, which is on the disk by then */
   async make(
     volume: BtrfsVolume,
-    { guest, replicaOf, versions, isFileSystem }: VolumeRecord,
+    { guest, replicaOf, versions, isFileSystem, incarnation }: VolumeRecord,
     base: StoredVersion | undefined,
     wallMs: number,
     cause: KeptBranch["cause"] = replicaOf === undefined ? "NodeLost" : "NewerCopy",
@@ -68,10 +73,11 @@ export class BtrfsKept implements KeptBranches {
     const written =
       base &&
       (await btrfs.writtenBytes(`${staged}/last`, `${staged}/base`, volume.staging("compare"), { isFileSystem }));
-    const whole = isFileSystem
-      ? await btrfs.usedBytes(`${staged}/last`)
-      : ((await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0);
-    const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole), isFileSystem };
+    const whole =
+      isFileSystem || cause === "Moved"
+        ? await btrfs.usedBytes(cause === "Moved" ? staged : `${staged}/last`)
+        : ((await fileSize(btrfs.host, `${staged}/last/${DISK_FILE}`)) ?? 0);
+    const record: BranchRecord = { guest, cause, bytes: Math.min(written ?? whole, whole), isFileSystem, incarnation };
     await BRANCH.write(btrfs.host, `${staged}/branch.json`, record);
     let keptAt = wallMs;
     while (await btrfs.host.folders.isThere(this.#of(branchName(volume.id, keptAt)))) keptAt += 1000;
@@ -81,10 +87,10 @@ export class BtrfsKept implements KeptBranches {
     return folder;
   }
 
-  async list(): Promise<KeptBranch[]> {
+  async list(): Promise<(KeptBranch & BranchRecord)[]> {
     const { host } = this.#btrfs;
     await this.#btrfs.requireFileSystem(this.#path);
-    const branches: KeptBranch[] = [];
+    const branches: (KeptBranch & BranchRecord)[] = [];
     for (const branch of (await host.folders.list(this.#path)).flatMap((name) => parseBranchName(name) ?? [])) {
       const folder = this.#of(branch.name);
       const stored = await BRANCH.read(host, `${folder}/branch.json`);
@@ -112,6 +118,23 @@ export class BtrfsKept implements KeptBranches {
       await this.#btrfs.liftQuota(path);
       await copyDifferences(this.#btrfs.host, source, path);
     });
+  }
+
+  async retire(id: VolumeId, wallMs: number): Promise<void> {
+    const { host } = this.#btrfs;
+    const volume = new BtrfsVolume(this.#btrfs, this.#path, id);
+    for (const purpose of ["receive", "fill", "remove"] as const) await this.#btrfs.destroy(volume.staging(purpose));
+    const record = await volume.read();
+    if (record === undefined) return;
+    if (await holdsForeignData(host, id, volume.path))
+      throw new QuorateError("NotOurs", `${volume.path} holds something that Quorate did not make; move that away`);
+    // An interrupted call has made this one. The volume still has all of it, and may have more.
+    for (const { name, cause, incarnation } of await this.list())
+      if (cause === "Moved" && incarnation === record.incarnation) await this.destroy(name);
+    await volume.change((same) => same);
+    if (record.versions.length > 0 || (await host.folders.isThere(volume.live)))
+      await this.make(volume, record, undefined, wallMs, "Moved");
+    await volume.destroy();
   }
 
   async show(id: VolumeId, version: string, wallMs: number): Promise<void> {

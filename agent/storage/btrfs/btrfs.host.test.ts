@@ -7,6 +7,7 @@ import {
   carry,
   made,
   replicationConformance,
+  retirementConformance,
   type StoragesUnderTest,
   snapshot,
   storageConformance,
@@ -43,7 +44,7 @@ function endedAt(steps: number, host: Host): Host {
   };
 }
 
-for (const conformance of [storageConformance, replicationConformance, branchConformance])
+for (const conformance of [storageConformance, replicationConformance, branchConformance, retirementConformance])
   conformance("Btrfs", open, skip);
 
 describe("btrfs", { skip }, () => {

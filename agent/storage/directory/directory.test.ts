@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 import { localHost } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";
 import type { VolumeId } from "../names.ts";
-import { storageConformance } from "../testing/conformance.ts";
+import { retirementConformance, storageConformance } from "../testing/conformance.ts";
 import { openStorage } from "../testing/open-storage.ts";
 
 const root: VolumeId = { vmid: 100, volume: "root" };
@@ -22,7 +22,7 @@ before(() => {
 
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-storageConformance("Directory", async () => {
+const open = async () => {
   const path = mkdtempSync(join(tmpdir(), "quorate-directory-"));
   for (const name of ["here", "there"]) mkdirSync(join(path, name));
   const of = (name: string) => openStorage(localHost(), { name: "tank", type: "Directory", path: join(path, name) });
@@ -32,6 +32,19 @@ storageConformance("Directory", async () => {
     there: of("there"),
     close: async () => rmSync(path, { recursive: true }),
   };
+};
+storageConformance("Directory", open);
+retirementConformance("Directory", open);
+
+test("a shared volume that several nodes retire at once is a branch of exactly one of them", async () => {
+  const shared = { name: "nfs", type: "Directory", path: folder, shared: true } as const;
+  const nodes = ["n1", "n2", "n3"].map((node) => openStorage(localHost(), shared, node));
+  const id = { vmid: 160, volume: "root" };
+  await storage.ensureVolume(id, { sizeBytes: MIB, guest: "u1" });
+  await Promise.all(nodes.map(({ branches }, i) => branches?.retire(id, i * 1000)));
+  const listed = await Promise.all(nodes.map(({ branches }) => branches?.list()));
+  assert.equal(listed.flat().length, 1);
+  assert.ok((await storage.list()).every((found) => found.id.vmid !== id.vmid));
 });
 
 test("a volume is made once, sparse, of its size, and never again over its data", async () => {

@@ -2,24 +2,16 @@ import type { StorageState } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { PoolSpace } from "../../../relay/index.ts";
 import { type Host, suitsDirectIo } from "../../host/index.ts";
-import {
-  askAboutFile,
-  COPY_TIMEOUT_MS,
-  DISK_FILE,
-  ensureDiskFile,
-  fileSize,
-  growDiskFile,
-  isWritable,
-} from "../disk-file.ts";
+import { DISK_FILE, ensureDiskFile, fileSize, growDiskFile, isWritable } from "../disk-file.ts";
 import type { ActiveVolume, FoundVolume, NewVolume, StorageDriver, VolumeState } from "../driver.ts";
 import { otherGuest, requireGuest } from "../guest-mark.ts";
 import { folderHealth } from "../health.ts";
 import { checkedPath, checkedUid, type VolumeId, volumeName, volumeOf } from "../names.ts";
 import { folderSpace } from "../space.ts";
+import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
+import { DirectoryKept } from "./directory-kept.ts";
 
 const TIMEOUT_MS = 30_000;
-/** In a volume's directory: the uid of the Guest object whose volume it is. */
-const GUEST_FILE = "guest.uid";
 
 /**
  * Volumes as directories below a path. It has no snapshots and is not replicated: it is for a file system that all
@@ -32,14 +24,20 @@ export class DirectoryStorage implements StorageDriver {
   readonly type = "Directory";
   readonly name: string;
   readonly shared: boolean;
+  readonly branches: DirectoryKept;
   readonly #host: Host;
   readonly #path: string;
 
-  constructor(host: Host, config: { readonly name: string; readonly path: string; readonly shared?: boolean }) {
+  constructor(
+    host: Host,
+    config: { readonly name: string; readonly path: string; readonly shared?: boolean },
+    node: string,
+  ) {
     this.#host = host;
     this.name = config.name;
     this.shared = config.shared ?? false;
     this.#path = checkedPath(config.name, config.path);
+    this.branches = new DirectoryKept(host, this.#path, node, this.shared);
   }
 
   async ensureVolume(id: VolumeId, options: NewVolume): Promise<{ path: string }> {
@@ -86,11 +84,9 @@ export class DirectoryStorage implements StorageDriver {
 
   async deactivate(): Promise<void> {}
 
-  /** The uid goes last, so that the rest of an interrupted removal still names its guest. */
   async destroy(id: VolumeId): Promise<void> {
     await this.#requireRoot();
-    for (const path of [`${this.#directory(id)}/${DISK_FILE}`, this.#directory(id)])
-      await this.#host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });
+    await removeFolder(this.#host, this.#directory(id));
   }
 
   health(noteFree?: (bytes: number) => void): Promise<StorageState> {
@@ -103,7 +99,8 @@ export class DirectoryStorage implements StorageDriver {
       isCopy: false,
       file: `${this.#directory(id)}/${DISK_FILE}`,
     }));
-    return { ...(await folderSpace(this.#host, this.#path, disks)), snapshots: 0 };
+    const recoveryPoints = (await this.branches.list()).reduce((sum, { bytes }) => sum + bytes, 0);
+    return { ...(await folderSpace(this.#host, this.#path, disks)), snapshots: 0, recoveryPoints };
   }
 
   async inspect(ids: readonly VolumeId[]): Promise<VolumeState[]> {
@@ -113,12 +110,7 @@ export class DirectoryStorage implements StorageDriver {
 
   async list(): Promise<FoundVolume[]> {
     await this.#requireRoot();
-    const { stdout } = await this.#host.run(
-      "find",
-      [this.#path, "-maxdepth", "1", "-type", "d", "-name", "vm-*", "-printf", "%f\\n"],
-      { timeoutMs: TIMEOUT_MS },
-    );
-    const ids = stdout.split("\n").flatMap((name) => volumeOf(name) ?? []);
+    const ids = (await foldersIn(this.#host, this.#path, "vm-*")).flatMap((name) => volumeOf(name) ?? []);
     return Promise.all(
       ids.map(async (id) => {
         const guest = await this.#said(id);
@@ -135,14 +127,8 @@ export class DirectoryStorage implements StorageDriver {
   }
 
   async #exists(id: VolumeId): Promise<boolean> {
-    const { stdout } = await this.#host.run(
-      "find",
-      [this.#path, "-maxdepth", "1", "-type", "d", "-name", volumeName(id)],
-      {
-        timeoutMs: TIMEOUT_MS,
-      },
-    );
-    return stdout.trim() !== "" && (await fileSize(this.#host, `${this.#directory(id)}/${DISK_FILE}`)) !== undefined;
+    const found = await foldersIn(this.#host, this.#path, volumeName(id));
+    return found.length > 0 && (await fileSize(this.#host, `${this.#directory(id)}/${DISK_FILE}`)) !== undefined;
   }
 
   /** @returns the uid in the volume, which is this guest's, or undefined. */
@@ -152,11 +138,8 @@ export class DirectoryStorage implements StorageDriver {
     return said;
   }
 
-  async #said(id: VolumeId): Promise<string | undefined> {
-    return (
-      (await askAboutFile(this.#host, "head", ["-c", "4096"], `${this.#directory(id)}/${GUEST_FILE}`))?.trim() ||
-      undefined
-    );
+  #said(id: VolumeId): Promise<string | undefined> {
+    return guestIn(this.#host, this.#directory(id));
   }
 
   async #say(id: VolumeId, guest: string | undefined): Promise<void> {

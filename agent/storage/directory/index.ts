@@ -4,6 +4,10 @@ import type { Host } from "../../host/index.ts";
 import type { StorageDriver } from "../driver.ts";
 import { DirectoryStorage } from "./directory.ts";
 
-export function openDirectory(host: Host, { name, path, shared }: ClusterStorage): StorageDriver | undefined {
-  return path === undefined ? undefined : new DirectoryStorage(host, { name, path, shared });
+export function openDirectory(
+  host: Host,
+  { name, path, shared }: ClusterStorage,
+  node: string,
+): StorageDriver | undefined {
+  return path === undefined ? undefined : new DirectoryStorage(host, { name, path, shared }, node);
 }

@@ -8,8 +8,9 @@ import { STORAGE_DRIVERS } from "../registry.ts";
 export function openStorage(
   host: Host,
   storage: Pick<ClusterStorage, "name" | "type"> & Partial<ClusterStorage>,
+  node = "n1",
 ): StorageDriver {
-  const driver = STORAGE_DRIVERS[storage.type]?.(host, { shared: false, ...storage });
+  const driver = STORAGE_DRIVERS[storage.type]?.(host, { shared: false, ...storage }, node);
   assert.ok(driver, `no driver for ${JSON.stringify(storage)}`);
   return driver;
 }

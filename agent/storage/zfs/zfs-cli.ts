@@ -29,6 +29,8 @@ export const REPLACED_PROPERTY = "dev.quorate:replaced";
 
 /** On a kept branch: it was made for a person to look at a copy. */
 export const INSPECTED_PROPERTY = "dev.quorate:inspected";
+/** On a kept branch: its own name, if its volume has moved to another storage. It is set before the dataset gets that name. */
+export const MOVED_PROPERTY = "dev.quorate:moved";
 /** `false` asks snapshot tools to leave a dataset alone. */
 export const AUTO_SNAPSHOT_PROPERTY = "com.sun:auto-snapshot";
 

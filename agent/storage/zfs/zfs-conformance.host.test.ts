@@ -1,4 +1,9 @@
-import { branchConformance, replicationConformance, storageConformance } from "../testing/conformance.ts";
+import {
+  branchConformance,
+  replicationConformance,
+  retirementConformance,
+  storageConformance,
+} from "../testing/conformance.ts";
 import { openStorage } from "../testing/open-storage.ts";
 import { anyZfs, underTest } from "../testing/under-test.ts";
 
@@ -23,3 +28,4 @@ const open = async () => {
 storageConformance("ZFS", open, anyZfs.skip);
 replicationConformance("ZFS", open, anyZfs.skip);
 branchConformance("ZFS", open, anyZfs.skip);
+retirementConformance("ZFS", open, anyZfs.skip);

@@ -1,5 +1,6 @@
 import { QuorateError } from "../../../lib/errors.ts";
-import { replaceDiskFile } from "../disk-file.ts";
+import { unbindElsewhere } from "../../host/index.ts";
+import { DISK_FILE, replaceDiskFile } from "../disk-file.ts";
 import { copyDifferences } from "../file-system.ts";
 import {
   branchName,
@@ -12,9 +13,11 @@ import {
 import { checkedMaker, checkedUid, makerOf, snapshotName, type VolumeId } from "../names.ts";
 import type { ZfsBranches } from "./zfs-branches.ts";
 import {
+  AUTO_SNAPSHOT_PROPERTY,
   asOptions,
   GUEST_PROPERTY,
   INSPECTED_PROPERTY,
+  MOVED_PROPERTY,
   type Properties,
   REPLACED_PROPERTY,
   REPLICA_PROPERTY,
@@ -48,7 +51,7 @@ export class ZfsKept implements KeptBranches {
     const names = here.flatMap((dataset) => parseBranchName(dataset.slice(this.#dataset.length + 1)) ?? []);
     const known = await this.#zfs.properties(
       names.map(({ name }) => this.#of(name)),
-      ["used", REPLACED_PROPERTY, INSPECTED_PROPERTY],
+      ["used", REPLACED_PROPERTY, INSPECTED_PROPERTY, MOVED_PROPERTY],
     );
     return names.flatMap((branch) => {
       const dataset = this.#of(branch.name);
@@ -58,7 +61,7 @@ export class ZfsKept implements KeptBranches {
         (name) => name.startsWith(`${dataset}@`) || name.startsWith(`${dataset}/`),
       );
       const foreign = below.filter((name) => makerOf(branch.volume, name.split("@")[1] ?? "") === undefined);
-      const cause = causeOf(own, foreign.length < below.length);
+      const cause = causeOf(branch.name, own, foreign.length < below.length);
       // The data of a replaced disk are those of its snapshot, and the volume has none of them any more.
       const bytes = Number(own.get(cause === "Replaced" ? "referenced" : "used")?.value ?? 0);
       return { ...branch, guest: localOf(own, GUEST_PROPERTY), cause, bytes, hasForeignData: foreign.length > 0 };
@@ -102,6 +105,23 @@ export class ZfsKept implements KeptBranches {
     await this.#zfs.change("set", `${REPLACED_PROPERTY}=yes`, await this.#branches.swap(id, wallMs));
   }
 
+  async retire(id: VolumeId, wallMs: number): Promise<void> {
+    const { host, staging, formatOf } = this.#parts;
+    const dataset = datasetOf(this.#dataset, id);
+    await this.#branches.finish(id);
+    await staging.discard(id);
+    const own = await this.#zfs.own(dataset);
+    if (own === undefined) return;
+    if (own.get("mounted")?.value === "yes" && !formatOf(own).isFileSystem)
+      await unbindElsewhere(host, own.get("mountpoint")?.value ?? "", DISK_FILE);
+    let keptAt = wallMs;
+    while ((await this.#zfs.own(keptOf(this.#dataset, id, keptAt))) !== undefined) keptAt += 1000;
+    // A snapshot of another tool would keep the branch from expiring.
+    await this.#zfs.set(dataset, own, { [MOVED_PROPERTY]: branchName(id, keptAt), [AUTO_SNAPSHOT_PROPERTY]: "false" });
+    await this.#branches.setAside(id, keptAt);
+    await this.#branches.letGo(id);
+  }
+
   async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
     const dataset = datasetOf(this.#dataset, id);
     const known = await this.#zfs.properties([dataset]);
@@ -122,9 +142,10 @@ export class ZfsKept implements KeptBranches {
     const path = await this.#mount(this.#of(name));
     const origins = await this.#zfs.origins(this.#dataset);
     const origin = origins.get(this.#of(name));
-    const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY])).get(this.#of(name));
-    // A replaced disk equals its origin.
-    if (origin === undefined || own === undefined || localOf(own, REPLACED_PROPERTY) !== undefined) return { path };
+    const own = (await this.#zfs.properties([this.#of(name)], [REPLACED_PROPERTY, MOVED_PROPERTY])).get(this.#of(name));
+    // A replaced disk equals its origin. That of a moved one is its image.
+    if (origin === undefined || own === undefined || ["Replaced", "Moved"].includes(causeOf(name, own)))
+      return { path };
     if (!origins.has(this.#baseOf(name)))
       await this.#zfs.change("clone", ...asOptions(this.#parts.formatOf(own).atRest), origin, this.#baseOf(name));
     return { path, basePath: await this.#mount(this.#baseOf(name)) };
@@ -145,6 +166,9 @@ export class ZfsKept implements KeptBranches {
         "Locked",
         `${this.#of(name)} is needed until the next run has given its volume its name back`,
       );
+    // An interrupted `retire` has left our holds.
+    const moved = (await this.list()).find((branch) => branch.name === name && branch.cause === "Moved");
+    if (moved !== undefined) await this.#branches.letGo(moved.volume);
     await this.#zfs.change("destroy", "-r", this.#of(name));
   }
 
@@ -168,7 +192,8 @@ export class ZfsKept implements KeptBranches {
 }
 
 /** @param wasSentTo it has snapshots of jobs */
-function causeOf(properties: Properties, wasSentTo: boolean): KeptBranch["cause"] {
+function causeOf(name: string, properties: Properties, wasSentTo = false): KeptBranch["cause"] {
+  if (localOf(properties, MOVED_PROPERTY) === name) return "Moved";
   if (localOf(properties, REPLACED_PROPERTY) !== undefined) return "Replaced";
   if (localOf(properties, INSPECTED_PROPERTY) !== undefined) return "Inspected";
   if (localOf(properties, REPLICA_PROPERTY) === undefined) return "NodeLost";

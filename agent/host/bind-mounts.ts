@@ -1,0 +1,22 @@
+import { classify, QuorateError } from "../../lib/errors.ts";
+import type { Host } from "./host.ts";
+
+const TIMEOUT_MS = 30_000;
+/** One process of each mount namespace is enough, and the next finds the mount gone. */
+const UNBIND = `device=$(findmnt --noheadings --raw --output MAJ:MIN --mountpoint "$1") || exit 0
+for table in $(grep -lsF " $device /$2 " /proc/[0-9]*/mountinfo); do
+  process=\${table%/*}
+  if grep -qsF " $device /$2 " "$table"; then umount --no-mtab --namespace "\${process##*/}" -- "$1/$2"; fi
+done`;
+
+/**
+ * Removes the bind mounts of a file from other mount namespaces, such as that of a confined machine. They would keep its file system busy after
+ * the host has unmounted it. @throws QuorateError Locked: a process has the file open there
+ */
+export async function unbindElsewhere(host: Host, mountpoint: string, file: string): Promise<void> {
+  await host.run("sh", ["-ec", UNBIND, "sh", mountpoint, file], { timeoutMs: TIMEOUT_MS }).catch((cause: unknown) => {
+    const { message } = classify(cause);
+    if (!message.includes("is busy")) throw cause;
+    throw new QuorateError("Locked", `a process still has ${mountpoint}/${file} open; stop it`, { cause });
+  });
+}

@@ -1,0 +1,26 @@
+/** The folders of volumes and branches. Only programs touch them: see `DirectoryStorage`. */
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE } from "../disk-file.ts";
+
+/** In a volume's directory: the uid of the Guest object whose volume it is. */
+export const GUEST_FILE = "guest.uid";
+
+/** The names of the folders in a storage that match a pattern of `find`. @throws QuorateError StorageMissing */
+export async function foldersIn(host: Host, path: string, pattern: string): Promise<string[]> {
+  const args = [path, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-name", pattern, "-printf", "%f\\n"];
+  const { stdout } = await host.run("find", args, { timeoutMs: 30_000 }).catch((cause: unknown) => {
+    throw new QuorateError("StorageMissing", `${path} cannot be listed on this host; create or mount it`, { cause });
+  });
+  return stdout.split("\n").filter(Boolean);
+}
+
+export async function guestIn(host: Host, folder: string): Promise<string | undefined> {
+  return (await askAboutFile(host, "head", ["-c", "4096"], `${folder}/${GUEST_FILE}`))?.trim() || undefined;
+}
+
+/** The uid goes last, so that the rest of an interrupted removal still names its guest. */
+export async function removeFolder(host: Host, folder: string): Promise<void> {
+  for (const path of [`${folder}/${DISK_FILE}`, folder])
+    await host.run("rm", ["-rf", "--one-file-system", "--", path], { timeoutMs: COPY_TIMEOUT_MS });
+}

@@ -1,0 +1,112 @@
+import { QuorateError } from "../../../lib/errors.ts";
+import type { Host } from "../../host/index.ts";
+import { askAboutFile, DISK_FILE } from "../disk-file.ts";
+import {
+  branchName,
+  checkedBranch,
+  type KeptBranch,
+  type KeptBranches,
+  type OpenBranch,
+  parseBranchName,
+} from "../kept-branches.ts";
+import { type VolumeId, volumeName } from "../names.ts";
+import { folderSpace } from "../space.ts";
+import { foldersIn, GUEST_FILE, guestIn, removeFolder } from "./directory-folders.ts";
+
+/** In a branch: a link to the name of the node that retired it. Unlike a written file, it never recreates a folder that another node has renamed. */
+const NODE_LINK = "retired-by";
+
+/** A branch is the renamed folder of a volume that has moved away. On a shared storage, only the node that retired it lists it. */
+export class DirectoryKept implements KeptBranches {
+  readonly #host: Host;
+  readonly #path: string;
+  readonly #node: string;
+  readonly #isShared: boolean;
+
+  constructor(host: Host, path: string, node: string, isShared: boolean) {
+    this.#host = host;
+    this.#path = path;
+    this.#node = node;
+    this.#isShared = isShared;
+  }
+
+  async list(): Promise<KeptBranch[]> {
+    const names = await foldersIn(this.#host, this.#path, "kept-*");
+    const branches: KeptBranch[] = [];
+    for (const branch of names.flatMap((name) => parseBranchName(name) ?? [])) {
+      const folder = this.#of(branch.name);
+      const files = await this.#filesIn(folder);
+      const node = files.find(({ name }) => name === NODE_LINK)?.target;
+      if (node === undefined || (this.#isShared && node !== this.#node)) continue;
+      branches.push({
+        ...branch,
+        guest: await guestIn(this.#host, folder),
+        cause: "Moved",
+        bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+        hasForeignData: files.some(({ name }) => ![DISK_FILE, GUEST_FILE, NODE_LINK].includes(name)),
+      });
+    }
+    return branches;
+  }
+
+  async poolBytes(): Promise<number> {
+    const { used, free } = await folderSpace(this.#host, this.#path, []);
+    return used + free;
+  }
+
+  async retire(id: VolumeId, wallMs: number): Promise<void> {
+    const folder = `${this.#path}/${volumeName(id)}`;
+    const run = (command: string, ...args: string[]) => this.#host.run(command, args, { timeoutMs: 30_000 });
+    const isThere = async (name: string) => (await foldersIn(this.#host, this.#path, name)).length > 0;
+    if (!(await isThere(volumeName(id)))) return;
+    let keptAt = wallMs;
+    while (await isThere(branchName(id, keptAt))) keptAt += 1000;
+    try {
+      await run("ln", "-sfT", "--", this.#node, `${folder}/${NODE_LINK}`);
+      // The guest's user had access, and may still run its machine.
+      await run("chmod", "0700", "--", folder);
+      await run("mv", "-T", "--", folder, this.#of(branchName(id, keptAt)));
+    } catch (error) {
+      // Another node may have been faster.
+      if (await isThere(volumeName(id))) throw error;
+    }
+    await run("sync", "--", this.#path);
+  }
+
+  async open(name: string): Promise<OpenBranch> {
+    const path = `${this.#of(name)}/${DISK_FILE}`;
+    if ((await askAboutFile(this.#host, "stat", [], path)) !== undefined) return { path };
+    throw new QuorateError("DataMissing", `${path} is not on this host`);
+  }
+
+  /** Nothing was mounted. */
+  async close(): Promise<void> {}
+
+  async destroy(name: string): Promise<void> {
+    await removeFolder(this.#host, this.#of(name));
+  }
+
+  replace(): Promise<void> {
+    return this.#refuse();
+  }
+
+  show(): Promise<void> {
+    return this.#refuse();
+  }
+
+  async #refuse(): Promise<void> {
+    throw new QuorateError("NotSupported", `${this.#path} is a Directory, which has no snapshots; use ZFS or Btrfs`);
+  }
+
+  /** Exit code 1: another node has destroyed the folder. */
+  async #filesIn(folder: string): Promise<{ name: string; bytes: number; target: string }[]> {
+    const args = [folder, "-mindepth", "1", "-maxdepth", "1", "-printf", "%f/%k/%l\\0"];
+    const { stdout } = await this.#host.run("find", args, { timeoutMs: 30_000, exitCodes: [0, 1] });
+    const rows = stdout.split("\0").flatMap((row) => (row === "" ? [] : [row.split("/")]));
+    return rows.map(([name = "", kib, target = ""]) => ({ name, bytes: Number(kib) * 1024, target }));
+  }
+
+  #of(name: string): string {
+    return `${this.#path}/${checkedBranch(name)}`;
+  }
+}
