@@ -89,6 +89,8 @@ export interface RunOptions {
   exitCodes?: readonly number[];
   /** Of standard output and of standard error, each. Default 8 Mi characters; more ends the command. */
   maxOutput?: number;
+  /** Gets both outputs as they arrive, to follow progress. The result then has only their ends. */
+  onOutput?: (text: string) => void;
 }
 
 export interface RunResult {

@@ -7,6 +7,7 @@ export type Prefix = readonly string[];
 export const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINATE_GRACE_MS = 2000;
 const KILL_GRACE_MS = 1000;
+const TAIL_CHARACTERS = 4096;
 
 /** See Host.run. */
 export async function runCommand(
@@ -36,7 +37,7 @@ export async function runCommand(
   child.stdin?.on("error", () => {}).end(options.input);
   const output = { ...silent };
   const end = endAfter(child.pid, options);
-  const result = await Promise.race([outcomeOf(child, output, options.maxOutput), end.overdue]);
+  const result = await Promise.race([outcomeOf(child, output, options), end.overdue]);
   end.clear();
   const said = lastLines(output.stderr) || lastLines(output.stdout);
   if (end.cause() === "abort") throw new CommandError("CommandAborted", `${title}: aborted`, output);
@@ -87,7 +88,7 @@ interface Outcome {
 function outcomeOf(
   child: ChildProcess,
   output: Omit<RunResult, "exitCode">,
-  maxOutput = 8 * 1024 * 1024,
+  { maxOutput = 8 * 1024 * 1024, onOutput }: RunOptions,
 ): Promise<Outcome> {
   return new Promise((resolve) => {
     for (const name of ["stdout", "stderr"] as const)
@@ -96,6 +97,8 @@ function outcomeOf(
         .on("error", (error) => resolve({ error }))
         .on("data", (text: string) => {
           output[name] += text;
+          onOutput?.(text);
+          if (onOutput !== undefined) output[name] = output[name].slice(-TAIL_CHARACTERS);
           if (output[name].length <= maxOutput) return;
           child[name]?.destroy();
           resolve({ saidTooMuch: true });
@@ -169,7 +172,8 @@ function describe(command: string, args: readonly string[]): string {
 }
 
 function lastLines(text: string): string {
-  const lines = text.split("\n").map((line) => line.trim());
+  // A progress line overwrites itself.
+  const lines = text.split("\n").map((line) => line.trim().split("\r").at(-1) ?? "");
   return lines
     .filter((line) => line !== "")
     .slice(-5)

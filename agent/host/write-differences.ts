@@ -10,7 +10,13 @@ const READ_BYTES = 1024 * 1024;
  * Gives a file or device of the host the content of another, and writes only the blocks that differ. It keeps its size: what lies beyond the end of
  * the source becomes zeros. Errors: `NoSpace`, `FileNotWritten`.
  */
-export async function writeDifferences(host: Host, from: string, to: string, signal: AbortSignal): Promise<void> {
+export async function writeDifferences(
+  host: Host,
+  from: string,
+  to: string,
+  signal: AbortSignal,
+  onProgress?: (comparedBytes: number) => void,
+): Promise<void> {
   try {
     await using source = await open(host.path(from));
     await using target = await open(host.path(to), "r+");
@@ -27,6 +33,7 @@ export async function writeDifferences(host: Host, from: string, to: string, sig
         for (let done = at; done < end; )
           done += (await target.write(wanted, done, end - done, position + done)).bytesWritten;
       }
+      onProgress?.(position + length);
     }
     await target.sync();
   } catch (cause) {

@@ -13,6 +13,7 @@ export type { ReplicationTarget, VolumeStream } from "./target.ts";
 export {
   abortReceives,
   answer,
+  childFailure,
   OUT_OF_TOUCH_MS,
   type Receive,
   type Request,
@@ -21,5 +22,7 @@ export {
   serveRequests,
   TransferClient,
   type Verdict,
+  watchChild,
+  withinStall,
 } from "./transfer/index.ts";
 export type { Transport } from "./transport.ts";

@@ -61,9 +61,7 @@ export async function requireFit(
 ): Promise<void> {
   requireSize(disk, sizeBytes);
   if (image === undefined) return;
-  const imageBytes = image.startsWith("/dev/zvol/")
-    ? Number((await host.run("blockdev", ["--getsize64", image], { timeoutMs: TIMEOUT_MS })).stdout)
-    : await fileSize(host, image);
+  const imageBytes = await diskSize(host, image);
   if (imageBytes === undefined) {
     throw new QuorateError(
       "ImageMissing",
@@ -91,6 +89,40 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   }
   await run("mv", "-T", "--", partial, disk);
   await run("sync", "--", dirname(disk));
+}
+
+/** As `fileSize`, also of a zvol. */
+export async function diskSize(host: Host, path: string): Promise<number | undefined> {
+  if (!isZvol(path)) return fileSize(host, path);
+  return Number((await host.run("blockdev", ["--getsize64", path], { timeoutMs: TIMEOUT_MS })).stdout);
+}
+
+export function isZvol(path: string): boolean {
+  return path.startsWith("/dev/zvol/");
+}
+
+/**
+ * Gives a file or zvol the content of another that is no larger, and stores no zeros. Unlike `writeDifferences`, it rewrites all blocks, and can be
+ * aborted while a share does not answer.
+ */
+export async function overwriteDisk(
+  host: Host,
+  from: string,
+  to: string,
+  signal: AbortSignal,
+  onProgress: (copiedBytes: number) => void,
+): Promise<void> {
+  const options = { timeoutMs: 240 * COPY_TIMEOUT_MS, signal };
+  if (isZvol(to)) await host.run("blkdiscard", ["--force", to], options);
+  else
+    for (const size of [0, await fileSize(host, to)])
+      await host.run("truncate", ["--no-create", "-s", String(size), "--", to], options);
+  await host.run("dd", [`if=${from}`, `of=${to}`, "bs=64K", "conv=sparse,nocreat,notrunc,fsync", "status=progress"], {
+    ...options,
+    onOutput: (text) => {
+      for (const [, bytes] of text.matchAll(/[\r\n](\d+) bytes/g)) onProgress(Number(bytes));
+    },
+  });
 }
 
 /** Bytes of a regular file (its apparent size), or nothing when there is no such file. Follows links. Other failures are thrown. */

@@ -3,7 +3,7 @@
  * own there. Owners are stored as the host sees them, and so are the same on every host.
  */
 import { QuorateError } from "../../lib/errors.ts";
-import { type Host, UntrustedTree } from "../host/index.ts";
+import { type Host, type RunOptions, UntrustedTree } from "../host/index.ts";
 import { PATHS } from "../runtime/index.ts";
 import { askAboutFile, COPY_TIMEOUT_MS } from "./disk-file.ts";
 import { type IdMap, type Root, rangesOf, unpack } from "./unpack.ts";
@@ -73,12 +73,39 @@ export async function requireOwners(host: Host, folder: string, { idMap }: FileS
 }
 
 /** Makes a file system equal to another, and writes only the files that differ. No container may use it. It can be interrupted and repeated. */
-export async function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
+export function copyDifferences(host: Host, source: string, folder: string, signal?: AbortSignal): Promise<void> {
+  return rsync(host, source, folder, [], signal ? { signal } : {});
+}
+
+/** As `copyDifferences`, to another storage. Files change in place, so they need no second place in the quota, and share blocks with snapshots. */
+export function copyAcross(
+  host: Host,
+  source: string,
+  folder: string,
+  signal: AbortSignal,
+  onProgress: (copiedBytes: number) => void,
+): Promise<void> {
+  const onOutput = (text: string) => {
+    for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
+  };
+  // Nested subvolumes become folders. Only btrfs accepts its own attributes, and a filter replaces rsync's default one for `system`.
+  const across = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
+  const flags = [...across, "--inplace", "--no-whole-file", "--info=progress2", "--no-human-readable"];
+  return rsync(host, source, folder, flags, { signal, onOutput });
+}
+
+async function rsync(
+  host: Host,
+  source: string,
+  folder: string,
+  flags: readonly string[],
+  options: Partial<RunOptions>,
+): Promise<void> {
   const run = (command: string, ...args: string[]) =>
-    host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...(signal && { signal }) });
+    host.run(command, args, { timeoutMs: 24 * COPY_TIMEOUT_MS, ...options });
   // rsync makes hard links, but does not part files that have become one.
   await run("find", folder, "-xdev", "!", "-type", "d", "-links", "+1", "-exec", "rm", "-f", "--", "{}", "+");
-  await run("rsync", ...EXACTLY, "--delete-before", "--", `${source}/`, `${folder}/`);
+  await run("rsync", ...EXACTLY, ...flags, "--delete-before", "--", `${source}/`, `${folder}/`);
   await run("sync", "--file-system", "--", folder);
 }
 

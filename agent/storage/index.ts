@@ -2,9 +2,10 @@
 
 export { type ByteRange, type Changes, changesBetween } from "./changed-ranges.ts";
 export type { StorageChange } from "./changes.ts";
+export { diskSize, overwriteDisk } from "./disk-file.ts";
 export type { Ability, ActiveVolume, FoundVolume, StorageDriver, VolumeState } from "./driver.ts";
 export { discardDuplicates, seemsDuplicated } from "./duplicates.ts";
-export { differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwners } from "./file-system.ts";
+export { copyAcross, differingBytes, type FileSystem, NEW_ROOT_MARK, requireOwners } from "./file-system.ts";
 export { Guarantee, isNeeded, marked, marksOfTakeOver, neededBy, type Others } from "./guarantee.ts";
 export { requireGuest } from "./guest-mark.ts";
 export type { IncomingCopies } from "./incoming.ts";

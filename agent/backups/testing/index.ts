@@ -42,7 +42,7 @@ export function storeAt(host: Host, location: Partial<BackupStoreSpec>, keys: Re
 }
 
 export async function testDisk(host: Host, config: ClusterStorage, sizeBytes: number, work = "/run/work") {
-  const storage = STORAGE_DRIVERS[config.type]?.(host, config);
+  const storage = STORAGE_DRIVERS[config.type]?.(host, config, "n1");
   if (storage?.replication === undefined || storage.snapshots === undefined) throw new Error("no snapshots");
   const { replication, snapshots } = storage;
   const { path } = await storage.ensureVolume(VOLUME, { sizeBytes });
