@@ -120,7 +120,7 @@ export async function overwriteDisk(
   await host.run("dd", [`if=${from}`, `of=${to}`, "bs=64K", "conv=sparse,nocreat,notrunc,fsync", "status=progress"], {
     ...options,
     onOutput: (text) => {
-      for (const [, bytes] of text.matchAll(/[\r\n](\d+) bytes/g)) onProgress(Number(bytes));
+      for (const [, bytes] of text.matchAll(/^(\d+) bytes/gm)) onProgress(Number(bytes));
     },
   });
 }
