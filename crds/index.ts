@@ -149,6 +149,7 @@ export {
   REQUEST_ANNOTATION,
   type RunRequest,
   resourcesOf,
+  restartForMove,
   type WithoutHa,
   withoutHa,
 } from "./rules/lifecycle.ts";
@@ -227,6 +228,7 @@ export {
   silencesIn,
   VACATED_ANNOTATION,
 } from "./rules/node-lease.ts";
+export { placedSpec } from "./rules/placed-spec.ts";
 export {
   findIncidents,
   findProblems,

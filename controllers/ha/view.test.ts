@@ -117,3 +117,18 @@ test("a ClusterNode that is deleted leaves, but not together with all others or 
   assert.deepEqual(leaving([n1, n2]), []);
   assert.deepEqual(leaving([n1, node("n2")], { deletionTimestamp }), []);
 });
+
+test("a move that waits for a restart requests one, unless it is cancelled or a person has a request", () => {
+  const move = { name: "root", sourceStorageName: "tank", targetStorageName: "fast" };
+  const requestOf = (phase: string, storageName: string, annotations = {}) => {
+    const status = { volumes: [{ name: "root", storageName: "tank" }], volumeMoves: [{ ...move, phase }] };
+    const web = bound("web", { generation: 7, annotations }, status);
+    const spec = { ...web.spec, volumes: [{ name: "root", storageName, size: "1Gi" }] };
+    return view([], [{ ...web, spec }]).guests.web?.request;
+  };
+  const restart = { id: "Restart/move-7", action: "Restart", onlyIfRunning: true };
+  assert.deepEqual(requestOf("WaitingForRestart", "fast"), restart);
+  assert.equal(requestOf("Copying", "fast"), undefined);
+  assert.equal(requestOf("WaitingForRestart", "tank"), undefined);
+  assert.equal(requestOf("WaitingForRestart", "fast", { "quorate.dev/request": "Stop/1" })?.action, "Stop");
+});

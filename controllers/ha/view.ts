@@ -17,6 +17,7 @@ import {
   resolveGroup,
   resolveRule,
   resourcesOf,
+  restartForMove,
   STABLE_AFTER_MS,
   wantsMaintenance,
   whyNotStartable,
@@ -224,7 +225,7 @@ function readiness(guest: Guest): Pick<GuestView, "isUnready" | "isUnreported"> 
 /** Without HA, only a person may let a guest go on from older data. */
 function lifecycleOf(resource: AnyResource, guest: Guest): Pick<GuestView, "withoutHa" | "oldestData" | "request"> {
   const strategy = withoutHa(resource);
-  const request = parseRequest(guest);
+  const request = parseRequest(guest) ?? restartForMove(guest);
   return { ...(strategy && { withoutHa: strategy, oldestData: Infinity }), ...(request && { request }) };
 }
 

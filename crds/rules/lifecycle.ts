@@ -3,6 +3,7 @@
  * `status.lifecycle` of its Guest, so the CRM and the LRM give and follow the same commands for both.
  */
 import type { Guest, HAResource, RunStrategy } from "../types.ts";
+import { volumeMoves } from "./volume-moves.ts";
 
 /** Annotation of a Guest: `<Start|Stop|Restart>/<any unique text>`. The CRM acts on each value once, and removes it. */
 export const REQUEST_ANNOTATION = "quorate.dev/request";
@@ -11,6 +12,8 @@ export interface RunRequest {
   /** The whole value. */
   readonly id: string;
   readonly action: "Start" | "Stop" | "Restart";
+  /** It waits while the guest does not run, or is to stop. */
+  readonly onlyIfRunning?: true;
 }
 
 /** @returns undefined if the guest has no request, or one that makes no sense */
@@ -18,6 +21,18 @@ export function parseRequest({ metadata }: Guest): RunRequest | undefined {
   const id = metadata.annotations?.[REQUEST_ANNOTATION] ?? "";
   const action = /^(Start|Stop|Restart)\/[\w.:-]{1,64}$/.exec(id)?.[1] as RunRequest["action"] | undefined;
   return action && { id, action };
+}
+
+/** The restart that lets a container switch to its new disks. There is one for each spec, so a failing switch causes no restart loop. */
+export function restartForMove(guest: Guest): RunRequest | undefined {
+  const waiting = guest.status?.volumeMoves?.filter(({ phase }) => phase === "WaitingForRestart") ?? [];
+  // The status may be from before a cancellation.
+  const isDue = waiting.some(({ name, targetStorageName }) =>
+    volumeMoves(guest).some((move) => move.name === name && move.targetStorageName === targetStorageName),
+  );
+  return isDue
+    ? { id: `Restart/move-${guest.metadata.generation}`, action: "Restart", onlyIfRunning: true }
+    : undefined;
 }
 
 /** How a guest without an HAResource runs. No watchdog guards it, so time never lets it start on another node. */

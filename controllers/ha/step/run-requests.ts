@@ -11,9 +11,14 @@ export function takeRunRequests(world: World): readonly GuestChange[] {
     const view = named(world.view.guests, id);
     const record = view?.request && world.guests.get(id);
     if (!view?.request || !record || view.request.id === record.requestId) return [];
+    if (view.request.onlyIfRunning && !keepsRunning({ id, record, view })) return [];
     const change = carryOut(view.request.action, { id, record, view }, world);
     return change ? [{ guest: id, ...change, record: { ...change.record, requestId: view.request.id } }] : [];
   });
+}
+
+function keepsRunning({ record, view }: Case): boolean {
+  return record.state === "Started" && record.wish !== "Stopped" && view.requested === "Started" && view.running;
 }
 
 /** The guest may run on through these states, so a restart waits for their end. */
