@@ -2,7 +2,10 @@ import { GUESTS, type Guest, type GuestStatus } from "../crds/index.ts";
 import { patch, type Write } from "../kube/index.ts";
 
 /** The values that controllers give to a guest. */
-export type Given = Pick<GuestStatus, "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run">;
+export type Given = Pick<
+  GuestStatus,
+  "nodeName" | "vmid" | "adoptedFrom" | "migrationUid" | "lastNodeName" | "run" | "volumes"
+>;
 
 /**
  * Binds a guest to a node, or gives it its number. All who decide that write it in this way.

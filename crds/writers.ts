@@ -180,7 +180,7 @@ export const WRITERS: readonly Writer[] = [
     sets: [
       annotation(PROVISIONED_ANNOTATION),
       annotation(ADOPT_ANNOTATION),
-      ...status("adoptedFrom", "lastNodeName", "run"),
+      ...status("adoptedFrom", "lastNodeName", "run", "volumes"),
       ...conditions("Ready", "VmidUnique"),
     ],
   },
@@ -201,7 +201,7 @@ export const WRITERS: readonly Writer[] = [
     kind: "Guest",
     ...MEMBERSHIP,
     owns: status("adoptedFrom"),
-    sets: [...status("nodeName", "vmid", "lastNodeName", "run"), annotation(PROVISIONED_ANNOTATION)],
+    sets: [...status("nodeName", "vmid", "lastNodeName", "run", "volumes"), annotation(PROVISIONED_ANNOTATION)],
   },
   {
     kind: "Guest",

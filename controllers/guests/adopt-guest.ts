@@ -9,6 +9,7 @@ import {
 } from "../../crds/index.ts";
 import type { Given } from "../binding.ts";
 import { type Home, homeOf, type On } from "./adopt-home.ts";
+import { usedDisks, volumesOnDisks, whichStorage } from "./adopt-storages.ts";
 
 /** What the Guest object takes over. */
 export interface GuestAdoption extends Home {
@@ -16,6 +17,8 @@ export interface GuestAdoption extends Home {
   readonly vmid: number | undefined;
   /** Earlier uids of this guest. Its disks may name them. */
   readonly uids: readonly string[];
+  /** Set when a disk is on another storage than the spec names. */
+  readonly volumes?: Given["volumes"];
 }
 
 /**
@@ -63,8 +66,18 @@ export function adoptGuest(
     if (records.length === 0 || (spec.volumes ?? []).length === 0) return undefined;
     return `Guest "${name}" ran on ${records.map(({ node }) => node).join(" and ")} with vmid ${[...remembered].join(" and ") || "?"}, and no disks of vmid ${vmid ?? "?"} were found; a pool may not be imported there, or a storage be missing in the Cluster`;
   }
-  const home = runsOn[0] === undefined ? homeOf(guest, records, own, chosen) : { node: runsOn[0] };
-  if ("problem" in home) return home.problem;
+  const used = usedDisks(guest, own);
+  const isExported = exportedUidOf(guest) !== undefined;
+  const home = runsOn[0] === undefined ? homeOf(guest, records, used, chosen) : { node: runsOn[0] };
+  if ("problem" in home) return [home.problem, whichStorage(guest, used, isExported) ?? []].flat().join(". ");
+  const atHome = used.filter(({ node }) => node === home.node);
+  // The host of the last run has recorded the storages, and its agent reports them.
+  const isRecorded =
+    records.some(({ node, what }) => node === home.node && what.vmid === vmid) &&
+    (runsOn.length > 0 || atHome.every(({ what }) => what.replicaOf === undefined));
+  const choice = isRecorded || chosen === home.node ? undefined : whichStorage(guest, atHome, isExported);
+  if (choice !== undefined && runsOn.length === 0)
+    return `${choice}. To confirm: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
   const doubt = runsOn.length === 0 && chosen !== home.node ? missingStorageOf(guest, missing) : undefined;
   if (doubt !== undefined)
     return `Guest "${name}" is stopped, and ${home.node} has disks of it, but ${doubt}, and may have newer ones; import or mount it, correct its nodeNames in the Cluster, or continue without it: kubectl quorate adopt ${name} -n ${namespace} --node ${home.node}`;
@@ -76,7 +89,8 @@ export function adoptGuest(
   const left = allDisks.find((disk) => isForeign(disk) && disk.what.vmid === vmid && isNamed(disk) && !isOwn(disk));
   if (left !== undefined && runsOn.length === 0)
     return `${home.node} has ${[...new Set(own.map(({ what }) => `vm-${vmid}-${what.volume}`))].join(", ")} from an earlier import, which did not adopt vm-${vmid}-${left.what.volume}; rename those, or take their marks off (docs/change-from-proxmox.md, "The way back")`;
-  return { guest: name, ...home, vmid, uids: uids.filter((one) => one !== uid) };
+  const volumes = isRecorded ? undefined : volumesOnDisks(guest, atHome);
+  return { guest: name, ...home, vmid, uids: uids.filter((one) => one !== uid), ...(volumes && { volumes }) };
 }
 
 function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string | undefined {
@@ -87,11 +101,12 @@ function missingStorageOf(guest: Guest, missing: readonly On<string>[]): string 
 }
 
 /** The status that binds an adopted guest. */
-export function bindingOf({ node, vmid, uids, run }: GuestAdoption): Given {
+export function bindingOf({ node, vmid, uids, run, volumes }: GuestAdoption): Given {
   return {
     nodeName: node,
     ...(vmid !== undefined && { vmid }),
     ...(uids.length > 0 && { adoptedFrom: uids.toSorted() }),
+    ...(volumes && { volumes }),
     ...(run !== undefined && { lastNodeName: node, run: { number: run } }),
   };
 }

@@ -1,0 +1,46 @@
+/** Which disk of a volume counts, where a storage move has left one on another storage than the Guest names. Pure. */
+import { type FoundDisk, type Guest, hadDisks, isNewVolume, volumesOf } from "../../crds/index.ts";
+import type { On } from "./adopt-home.ts";
+
+export interface UsedDisk extends On<FoundDisk> {
+  /** Another storage of the node with a disk that could be the right one too. */
+  readonly rival?: string;
+}
+
+/** One disk for each node and volume. */
+export function usedDisks(guest: Guest, disks: readonly On<FoundDisk>[]): UsedDisk[] {
+  const named = new Map(volumesOf(guest).map(({ name, storageName }) => [name, storageName]));
+  return [...Map.groupBy(disks, ({ node, what }) => `${node}/${what.volume}`).values()].flatMap((found) => {
+    const isNamed = ({ what }: On<FoundDisk>) => Number(what.storageName === named.get(what.volume));
+    const [used, other] = plausible(found).sort((a, b) => isNamed(b) - isNamed(a));
+    return used === undefined ? [] : { ...used, ...(other && { rival: other.what.storageName }) };
+  });
+}
+
+/** The disk that the last run wrote to outranks a move's unfinished one. Disks on a shared storage record no run. */
+function plausible(disks: readonly On<FoundDisk>[]): On<FoundDisk>[] {
+  const lastRun = Math.max(...disks.map(({ what }) => what.run ?? 0));
+  const isWritten = ({ run, sequence, replicaOf }: FoundDisk) =>
+    run === lastRun && (sequence ?? replicaOf) === undefined;
+  const hasRun = ({ run }: FoundDisk) => run !== undefined;
+  const best = [isWritten, hasRun].find((test) => disks.some(({ what }) => test(what)));
+  return disks.filter(({ what }) => what.shared === true || best === undefined || best(what));
+}
+
+/** `status.volumes` for a Guest without any, if one of these disks is not on the storage of its spec. */
+export function volumesOnDisks(guest: Guest, disks: readonly UsedDisk[]) {
+  if ((guest.status?.volumes ?? []).length > 0) return undefined;
+  const storageOf = (volume: string) => disks.find(({ what }) => what.volume === volume)?.what.storageName;
+  // A volume that is left out would count as new, and get an empty disk.
+  const had = volumesOf(guest).filter(({ name }) => storageOf(name) || !hadDisks(guest) || !isNewVolume(guest, name));
+  if (had.every(({ name, storageName }) => (storageOf(name) ?? storageName) === storageName)) return undefined;
+  return had.map(({ name, storageName }) => ({ name, storageName: storageOf(name) ?? storageName }));
+}
+
+/** Undefined if no disk has a rival, or the Guest tells which one counts: by its status, or as an export. */
+export function whichStorage(guest: Guest, disks: readonly UsedDisk[], isExported: boolean): string | undefined {
+  const disk = disks.find(({ what, rival }) => rival && volumesOf(guest).some(({ name }) => name === what.volume));
+  if (disk === undefined || isExported || (guest.status?.volumes ?? []).length > 0) return undefined;
+  const { node, what, rival } = disk;
+  return `${node} has volume "${what.volume}" on the storages "${what.storageName}" and "${rival}", from an unfinished move. The target's disk may be incomplete, and "${what.storageName}" would be used; for the other, recreate the Guest with that storageName`;
+}
