@@ -12,6 +12,7 @@ import {
   type Guest,
   type GuestContainer,
   networksOf,
+  placedSpec,
   REQUEST_ANNOTATION,
   type RunningDrill,
   theCluster,
@@ -88,7 +89,7 @@ export function cloneOf(
   const { name, namespace = "" } = test.metadata;
   const { guestName, backupStoreName: storeName, bridge, readiness } = test.spec;
   const source = storeName === undefined ? { copyOf: guestName } : { backup: { storeName, guestName } };
-  const { readinessProbe: _, machine, container, ...spec } = cloneSpec(guest.spec, source) ?? guest.spec;
+  const { readinessProbe: _, machine, container, ...spec } = cloneSpec(placedSpec(guest), source) ?? guest.spec;
   const { type, text, ...port } = readiness;
   const networks =
     bridge === undefined ? [] : (machine?.networks ?? []).map(({ vlan: _vlan, ...card }) => ({ ...card, bridge }));

@@ -29,10 +29,12 @@ export function templatesController(): Controller<never, Record<never, never>> {
     reads: {
       templates: true,
       clusters: (cluster) => JSON.stringify([cluster?.spec.storages, cluster && isAdopted(cluster)]),
-      guests: (guest) =>
-        guest?.spec.template
-          ? JSON.stringify([guest.metadata.uid, guest.metadata.generation, guest.metadata.annotations])
-          : "none",
+      guests: (guest) => {
+        if (!guest?.spec.template) return "none";
+        const { uid, generation, annotations } = guest.metadata;
+        // An override of a volume's storage is refused until the status has that volume.
+        return JSON.stringify([uid, generation, annotations, guest.status?.volumes?.map((each) => each.storageName)]);
+      },
       nodes: (node) => JSON.stringify([node?.status?.sought?.guestUids, node?.status?.found?.guests?.length]),
     },
     gather: {},

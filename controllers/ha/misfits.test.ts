@@ -41,6 +41,10 @@ describe("a storage of a guest", () => {
     );
     assert.match(found(web("tank"), { cluster: cluster() }), /^StorageNotFound: .*; it has none; /);
   });
+  test("is the one that the disk is on, whatever a move names", () => {
+    const status = { nodeName: "n1", volumes: [{ name: "root", storageName: "tank" }] };
+    assert.equal(found({ ...web("tnak"), status }), "");
+  });
   test("must be on its node", () => {
     const on = (nodeNames: string[]) => ({ cluster: cluster([{ ...TANK, nodeNames }]) });
     assert.match(found(web("tank"), on(["n2", "n3"])), /^StorageNotOnNode: .* is on "n2", "n3" only, .* bound to "n1"/);

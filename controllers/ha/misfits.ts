@@ -1,5 +1,14 @@
 /** Guests that no node can run as they are defined. Pure. */
-import { awaitsSource, byAge, bytesOf, type Guest, networksOf, volumesOf, whyNotAllowed } from "../../crds/index.ts";
+import {
+  awaitsSource,
+  byAge,
+  bytesOf,
+  type Guest,
+  networksOf,
+  placedVolumes,
+  volumesOf,
+  whyNotAllowed,
+} from "../../crds/index.ts";
 import type { Finding } from "../conditions.ts";
 import type { ClusterObjects } from "./objects.ts";
 
@@ -32,7 +41,7 @@ function claimsOf(guest: Guest): string[] {
 
 function storageMissing(guest: Guest, { cluster }: ClusterObjects): Misfit | undefined {
   const [{ name }, owner] = [guest.metadata, guest.status?.nodeName];
-  for (const volume of guest.spec.volumes ?? []) {
+  for (const volume of placedVolumes(guest)) {
     if (awaitsSource(guest, volume)) continue;
     const place = `Guest "${name}", volume "${volume.name}"`;
     const storages = cluster.spec.storages ?? [];

@@ -16,6 +16,7 @@ import {
   macAddressFor,
   type PeerPrivilege,
   parseRequest,
+  placedVolumes,
   type ReplicationJob,
   wasNeverUsed,
 } from "../../crds/index.ts";
@@ -85,9 +86,11 @@ export function describe(
     .filter((job) => job.spec.guestName === name && isActiveJob(job))
     .sort((a, b) => a.metadata.name.localeCompare(b.metadata.name));
   // The peer would create empty disks for these.
-  const volumes = spec.volumes?.filter(
-    ({ name, source }) => !(source && wasNeverUsed(guest, name)) && !isDetachedElsewhere(guest, name),
-  );
+  const volumes =
+    spec.volumes &&
+    placedVolumes(guest).filter(
+      ({ name, source }) => !(source && wasNeverUsed(guest, name)) && !isDetachedElsewhere(guest, name),
+    );
   const definition = {
     labels: metadata.labels,
     // A hardware address that is not in the spec depends on the namespace and the vmid.

@@ -418,3 +418,9 @@ describe("a Promotion", () => {
     );
   });
 });
+
+it("the peer is told the storage that a volume is on, not the target of its move", () => {
+  const spec = { volumes: [{ name: "root", storageName: "fast", size: "1Gi" }] };
+  const guest = { metadata: { name: "web" }, spec, status: { volumes: [{ name: "root", storageName: "tank" }] } };
+  assert.doesNotMatch(definitionOf(guest as Guest, undefined), /fast/);
+});

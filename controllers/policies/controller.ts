@@ -4,6 +4,7 @@ import {
   HA_POLICIES,
   isAdopted,
   type KubeObject,
+  placedVolumes,
   REPLICATION_POLICIES,
   theCluster,
 } from "../../crds/index.ts";
@@ -26,7 +27,7 @@ export function policyController(): Controller<never, Record<never, never>> {
       groups: (group) => group?.metadata.name ?? "",
       clusters: (cluster) => wordOf(cluster, cluster && [isAdopted(cluster), cluster.spec.storages]),
       nodes: (node) => wordOf(node, [node?.spec.detach, findCondition(node, "AgentReady")?.status]),
-      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest?.spec.volumes]),
+      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest && placedVolumes(guest)]),
       resources: (resource) =>
         wordOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),
       jobs: (job) => {

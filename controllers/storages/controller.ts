@@ -1,17 +1,8 @@
-import {
-  CLUSTER_UID,
-  CLUSTERS,
-  hadDisks,
-  isAdopted,
-  MANAGERS,
-  STORAGE_IN_USE,
-  theCluster,
-  volumesOf,
-} from "../../crds/index.ts";
+import { CLUSTER_UID, CLUSTERS, hadDisks, isAdopted, MANAGERS, STORAGE_IN_USE, theCluster } from "../../crds/index.ts";
 import { applyStatus, identityOf, rfc3339 } from "../../kube/index.ts";
 import { ownStatusDiffers } from "../conditions.ts";
 import { type Controller, type Moment, NOTHING, type Plan, type Snapshot } from "../runtime/index.ts";
-import { storagesStatus } from "./storages.ts";
+import { storagesOf, storagesStatus } from "./storages.ts";
 
 /** Notes in the Cluster which storages are in use, so that its schema can refuse to remove them or to put them elsewhere. */
 export function storagesController(): Controller<never, Record<never, never>> {
@@ -20,12 +11,7 @@ export function storagesController(): Controller<never, Record<never, never>> {
     reads: {
       clusters: true,
       configMaps: true,
-      guests: (guest) => {
-        if (guest === undefined || !hadDisks(guest)) return "";
-        return volumesOf(guest)
-          .map(({ storageName }) => storageName)
-          .join();
-      },
+      guests: (guest) => (guest !== undefined && hadDisks(guest) ? [...storagesOf(guest)].join() : ""),
     },
     gather: {},
     plan: planStorages,

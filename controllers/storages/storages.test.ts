@@ -73,3 +73,12 @@ describe("a storage", () => {
     assert.equal(written(restored, [guest("web1")]), undefined);
   });
 });
+
+it("both storages of a move are in use", () => {
+  const moving = guest("web", "fast", { volumes: [{ name: "root", storageName: "tank" }] });
+  const { storages = [] } = written(cluster([tank, { ...tank, name: "fast", dataset: "fast/g" }]), [moving]) ?? {};
+  assert.deepEqual(
+    storages.map(({ name }) => name),
+    ["fast", "tank"],
+  );
+});

@@ -7,6 +7,7 @@ import {
   type Guest,
   STORAGE_IN_USE,
   type StorageInUse,
+  volumeMoves,
   volumesOf,
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
@@ -39,11 +40,17 @@ export function storagesStatus(
   };
 }
 
+/** Those that its volumes are on, or move to. */
+export function storagesOf(guest: Guest): Set<string> {
+  const targets = volumeMoves(guest).map(({ targetStorageName }) => targetStorageName);
+  return new Set([...volumesOf(guest).map(({ storageName }) => storageName), ...targets]);
+}
+
 /** By name of the storage, the oldest guests with a volume there. */
 function usersOf(guests: readonly Guest[]): Map<string, string[]> {
   const users = new Map<string, string[]>();
   for (const guest of guests.toSorted(byAge)) {
-    for (const storage of new Set(volumesOf(guest).map(({ storageName }) => storageName))) {
+    for (const storage of storagesOf(guest)) {
       const names = users.get(storage) ?? [];
       users.set(storage, names);
       if (names.length < NAMED_GUESTS) names.push(guest.metadata.name);

@@ -14,6 +14,7 @@ import { EXPORTED_UID_ANNOTATION } from "./adoption.ts";
 import { exportedStateOf, ORIGINAL_UID_ANNOTATION, RESTORE_ANNOTATION, stableUid } from "./backups.ts";
 import { hadDisks } from "./guest-disks.ts";
 import { INSTANCE_ID_ANNOTATION, MIRROR_ANNOTATION, MIRROR_ENDED_ANNOTATION } from "./mirrors.ts";
+import { placedSpec } from "./placed-spec.ts";
 import { DRILL_LABEL } from "./snapshots.ts";
 
 /** An object as `kubectl apply` takes it. */
@@ -47,7 +48,7 @@ const RULES: { readonly [Kind in keyof Kinds]: Rule<Kinds[Kind]> | "Recreated" |
   ClusterPeer: unchanged,
   GuestMirror: unchanged,
   Guest: (guest) => {
-    const { metadata, spec } = guest;
+    const [{ metadata }, spec] = [guest, placedSpec(guest)];
     if (metadata.labels?.[DRILL_LABEL] !== undefined) return undefined;
     const identity = { [ORIGINAL_UID_ANNOTATION]: stableUid(guest) };
     if (!hadDisks(guest)) return { spec, annotations: identity };

@@ -929,3 +929,41 @@
       resources: { cpuWeight: 50 }
       volumes: [{ name: root, storageName: tank, size: 1Gi, limits: { readBandwidth: 50M, iops: 500 } }]
       machine: { hotPlug: Enabled, networks: [{ name: lan, bridge: br0, limits: { bandwidth: 10M } }] }
+
+- name: a move of a volume, beside one that has no disk yet
+  before:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: tank, size: 1Gi }
+        - { name: data, storageName: tank, size: 1Gi }
+    status:
+      volumes: [{ name: root, storageName: tank, size: 1Gi }]
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: pool, size: 1Gi }
+        - { name: data, storageName: tank, size: 1Gi }
+
+- name: the cancellation of a move
+  before:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: pool, size: 1Gi }
+    status:
+      volumes: [{ name: root, storageName: tank, size: 1Gi }]
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: tank, size: 1Gi }

@@ -1584,7 +1584,7 @@
   error: |-
     The Guest "web1" is invalid: spec.volumes[0].size: Forbidden: volume "root" cannot shrink from 8Gi to 4Gi, that would cut off data; add a smaller volume and copy what you need
 
-- name: a volume that moves to another storage
+- name: a move of a volume that the guest has not run with
   before:
     kind: Guest
     metadata: { name: web1 }
@@ -1600,7 +1600,7 @@
       volumes:
         - { name: root, storageName: pool, size: 8Gi }
   error: |-
-    The Guest "web1" is invalid: spec.volumes[0].storageName: Forbidden: volume "root" is on storage "tank" and stays there; add a volume with another name and copy the data
+    The Guest "web1" is invalid: spec.volumes: Forbidden: a volume can move to another storage only after the guest has run with it (see status.volumes); start the guest first, or add a volume with another name
 
 - name: a volume whose name is a path
   manifest:
@@ -2699,7 +2699,7 @@
       storages:
         - { name: scratch, type: Directory, path: /srv/scratch }
   error: |-
-    The Cluster "lab" is invalid: spec.storages: Forbidden: a storage stays as it is while guests have volumes there (status.storages says which); delete those guests first, or add another storage beside it
+    The Cluster "lab" is invalid: spec.storages: Forbidden: a storage stays as it is while guests have volumes there (status.storages says which); add another storage beside it, and move those volumes there first
 
 - name: a storage that comes back in another place than that of its volumes
   before:
@@ -2720,7 +2720,7 @@
       storages:
         - { name: tank, type: ZFS, dataset: rpool/other }
   error: |-
-    The Cluster "lab" is invalid: spec.storages: Forbidden: a storage stays as it is while guests have volumes there (status.storages says which); delete those guests first, or add another storage beside it
+    The Cluster "lab" is invalid: spec.storages: Forbidden: a storage stays as it is while guests have volumes there (status.storages says which); add another storage beside it, and move those volumes there first
 
 - name: a volume that comes back on another storage than that of its disk
   before:
@@ -2911,3 +2911,45 @@
     spec: { location: { node: n2, storage: tank, branch: kept-vm-100-root-20261121T000000Z } }
   error: |-
     The RecoveryPoint "old" is invalid: spec.location: Forbidden: a RecoveryPoint stays where it was made; change only spec.state and spec.expiry
+
+- name: a move of a volume whose status names no storage
+  before:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: tank, size: 1Gi }
+    status:
+      volumes: [{ name: root }]
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: pool, size: 1Gi }
+  error: |-
+    The Guest "web1" is invalid: spec.volumes: Forbidden: a volume can move to another storage only after the guest has run with it (see status.volumes); start the guest first, or add a volume with another name
+
+- name: a move of a new volume beside an old one
+  before:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: tank, size: 1Gi }
+        - { name: data, storageName: tank, size: 1Gi }
+    status:
+      volumes: [{ name: root, storageName: tank, size: 1Gi }]
+  manifest:
+    kind: Guest
+    metadata: { name: web1 }
+    spec:
+      service: { unit: web1.service }
+      volumes:
+        - { name: root, storageName: tank, size: 1Gi }
+        - { name: data, storageName: pool, size: 1Gi }
+  error: |-
+    The Guest "web1" is invalid: spec.volumes: Forbidden: a volume can move to another storage only after the guest has run with it (see status.volumes); start the guest first, or add a volume with another name

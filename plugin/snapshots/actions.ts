@@ -7,9 +7,11 @@ import {
   findCondition,
   GUEST_SNAPSHOTS,
   GUESTS,
+  type Guest,
   type GuestSnapshot,
   type GuestSpec,
   hadDisks,
+  placedSpec,
   type ResourceType,
 } from "../../crds/index.ts";
 import { type KubeObject, rfc3339 } from "../../kube/index.ts";
@@ -176,6 +178,14 @@ function mergePatchOf(from: unknown, to: unknown): unknown {
   return Object.fromEntries(changed.map((key) => [key, mergePatchOf(from[key], to[key])]));
 }
 
+/** The snapshot has moved with its volumes, so these get the storages that they are on today. */
+async function definitionForClone(at: Connection, snapshot: GuestSnapshot): Promise<GuestSpec> {
+  const { guestName: name } = snapshot.spec;
+  const spec = definitionOf(snapshot) ?? (await read(at, GUESTS, name)).spec;
+  const { status } = (await at.client.get(GUESTS, { namespace: at.namespace, name })) ?? {};
+  return placedSpec({ spec, status } as Guest);
+}
+
 export async function clone(
   at: Connection,
   given: string,
@@ -185,8 +195,7 @@ export async function clone(
   const { client, namespace } = at;
   const snapshot = await findSnapshot(at, given);
   const snapshotName = snapshot.metadata.name;
-  const definition = definitionOf(snapshot) ?? (await read(at, GUESTS, snapshot.spec.guestName)).spec;
-  const spec = cloneSpec(definition, { snapshotName });
+  const spec = cloneSpec(await definitionForClone(at, snapshot), { snapshotName });
   if (spec === undefined)
     throw new QuorateError("NotSupported", `${snapshotName} is of a service, so it has no clones`);
   const initialNodeName = nodeWith(snapshot, flags.node);

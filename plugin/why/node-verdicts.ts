@@ -9,6 +9,7 @@ import {
   isCordoned,
   isLeaving,
   type NodeData,
+  placedVolumes,
   type ResolvedRule,
   UNKNOWN_TIME,
   wantsMaintenance,
@@ -212,7 +213,7 @@ export function copiesOf(view: ClusterView, guest: Guest | undefined): string[] 
 function dataOn(view: ClusterView, guest: Guest | undefined, node: string): string {
   const newest = newestDataOn(guest);
   if (guest === undefined || newest === undefined) return "";
-  const volumes = guest.spec.volumes ?? [];
+  const volumes = placedVolumes(guest);
   const jobs = view.jobs.filter(({ spec }) => spec.guestName === guest.metadata.name);
   const data = dataByNode(guest, [node], { ...view, jobs, wallMs: view.nowMs }).get(node);
   if (newest === node) return data?.is === "Newest" ? "here" : "lost";

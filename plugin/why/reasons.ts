@@ -6,6 +6,7 @@ import {
   implicitResource,
   isLeaving,
   manualLockMessage,
+  placedVolumes,
   wantsMaintenance,
 } from "../../crds/index.ts";
 import { outOfDate } from "../reports/attention.ts";
@@ -268,7 +269,7 @@ function staysThoughBetter({ view, resource }: Case): string[] {
 
 /** Not why it is where it is, but why it could not be elsewhere. */
 function dataNowhereElse({ view, guest }: Case): string[] {
-  const volumes = guest?.spec.volumes ?? [];
+  const volumes = guest === undefined ? [] : placedVolumes(guest);
   const local = volumes.filter(({ storageName: storage }) => {
     return view.cluster.spec.storages?.find(({ name }) => name === storage)?.shared !== true;
   });

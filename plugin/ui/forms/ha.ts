@@ -8,6 +8,7 @@ import {
   type HAGroup,
   type HAResource,
   POLICY_LABEL,
+  placedVolumes,
   REPLICATION_JOBS,
 } from "../../../crds/index.ts";
 import { GUEST_LABEL, newObject } from "../../create/index.ts";
@@ -196,13 +197,13 @@ async function requireOnlineHost(context: Context): Promise<void> {
     );
 }
 
-async function lacksCopy(context: Context, { metadata, spec: { volumes = [] } }: Guest): Promise<boolean> {
+async function lacksCopy(context: Context, guest: Guest): Promise<boolean> {
   const [cluster, jobs] = await Promise.all([
     findCluster(context.client, context.namespace),
     list(context, REPLICATION_JOBS),
   ]);
-  const isLocal = volumes.some(
+  const isLocal = placedVolumes(guest).some(
     ({ storageName }) => !cluster.spec.storages?.find(({ name }) => name === storageName)?.shared,
   );
-  return isLocal && !jobs.some(({ spec }) => spec.guestName === metadata.name);
+  return isLocal && !jobs.some(({ spec }) => spec.guestName === guest.metadata.name);
 }

@@ -2,6 +2,7 @@
 import {
   type Guest,
   POLICY_LABEL,
+  placedVolumes,
   REPLICATION_JOBS,
   REPLICATION_POLICIES,
   type ReplicationJob,
@@ -136,9 +137,9 @@ function timingOf(input: Input, job: string, before: ReplicationJob | Replicatio
   return timing;
 }
 
-function checkStorage({ spec: { volumes = [] } }: Guest, copies: number, { cluster, nodes }: Surroundings): void {
+function checkStorage(guest: Guest, copies: number, { cluster, nodes }: Surroundings): void {
   const used = (cluster.spec.storages ?? []).filter(({ name }) =>
-    volumes.some(({ storageName }) => storageName === name),
+    placedVolumes(guest).some(({ storageName }) => storageName === name),
   );
   const replicated = used.filter(({ type }) => type !== "Directory");
   for (const storage of replicated.length > 0 ? replicated : used) checkCopies(copies, storage, nodes);

@@ -99,8 +99,8 @@ spec:
               fieldPath: .spec.storages
               reason: FieldValueForbidden
               message: >-
-                a storage stays as it is while guests have volumes there (status.storages says which); delete those guests first, or add another
-                storage beside it
+                a storage stays as it is while guests have volumes there (status.storages says which); add another storage beside it, and move those
+                volumes there first
           properties:
             apiVersion:
               type: string
