@@ -121,7 +121,7 @@ describe("a Debian that serves HTTP", { skip: whyNoLab() ?? false }, () => {
     await assertUndisturbed(t);
   });
 
-  it("has its root moved from ZFS to btrfs", { skip: process.env.QUORATE_MOVE === undefined }, async (t) => {
+  it("has its root moved from ZFS to btrfs", async (t) => {
     await edit({ op: "replace", path: "/spec/volumes/0/storageName", value: "trees" });
     await untilGuest(
       "the storage move",

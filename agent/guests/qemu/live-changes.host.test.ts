@@ -368,11 +368,11 @@ describe("a running machine", { skip }, () => {
     }, async () => {
       const plain = tinyMachine({ hotPlug: "Enabled" });
       const limits = { writeIops: 500 };
-      const volumes = [...plain.volumes, disk("data", { limits }), disk("other")];
+      const volumes = [...plain.volumes, disk("lock"), disk("data", { limits })];
       const guest = await start(n1, { ...plain, volumes, hasLimits: true });
       await n1.guests.reconcile(guest);
       await n1.untilBooted();
-      const record = "echo $i | dd of=/dev/vdb seek=$((i%2000)) conv=sync,fsync 2>/dev/null";
+      const record = "echo $i | dd of=/dev/vdc seek=$((i%2000)) conv=sync,fsync 2>/dev/null";
       await n1.inGuest(
         `i=0; (until [ -e /end ]; do ${record}; i=$((i+1)); done; echo $i >/count) >/dev/null 2>&1 & true`,
       );
