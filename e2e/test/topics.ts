@@ -194,8 +194,8 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     ],
   },
   "hot-changes": {
-    about: "a Debian that serves HTTP through hot-plug, a storage move, a live migration and a failover",
-    only: labs("hot-changes"),
+    about: "hot-plug and storage moves of running guests, with a live migration and failovers",
+    only: labs("hot-changes", "storage-moves"),
   },
   packages: {
     about: "the container image and the other packages, installed and used",
