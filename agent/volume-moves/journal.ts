@@ -1,5 +1,6 @@
 /** What a storage move may have left on this host. It is written before each step, and removed when nothing is left to do. */
 import type { GuestVolumeStatus } from "../../crds/index.ts";
+import { classify, type QuorateError } from "../../lib/errors.ts";
 import type { Disk, GuestProcess } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { count, list, PATHS, record, StateFile, text, textThat } from "../runtime/index.ts";
@@ -46,6 +47,8 @@ export class Journals {
   readonly #host: Host;
   readonly #namespace: string;
   readonly #known = new Map<string, Journal>();
+  /** By guest: why its journal cannot be read. */
+  readonly damaged = new Map<string, QuorateError>();
 
   constructor(host: Host, namespace: string) {
     this.#host = host;
@@ -53,8 +56,20 @@ export class Journals {
   }
 
   async load(): Promise<void> {
-    for (const journal of await JOURNAL.readAll(this.#host, PATHS.volumeMoves, this.#namespace))
-      this.#known.set(journal.process.name, journal);
+    const prefix = `${this.#namespace}.`;
+    for (const file of await this.#host.folders.list(PATHS.volumeMoves))
+      if (file.startsWith(prefix) && file.endsWith(".json")) await this.read(file.slice(prefix.length, -".json".length));
+  }
+
+  /** A damaged journal holds its guest, and must not end the agent. */
+  async read(guest: string): Promise<void> {
+    try {
+      const journal = await JOURNAL.read(this.#host, this.#fileOf(guest));
+      if (journal !== undefined) this.#known.set(guest, journal);
+      this.damaged.delete(guest);
+    } catch (error) {
+      this.damaged.set(guest, classify(error));
+    }
   }
 
   get(guest: string): Journal | undefined {

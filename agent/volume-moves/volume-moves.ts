@@ -43,8 +43,9 @@ export class VolumeMoves {
     this.#sweeps = new TaskRunner({ name: "volume-sweeps", clock, onEnd });
     locks.addState((name) => {
       const isUnfinished = (this.#journals.get(name)?.phase ?? "Copying") !== "Copying";
-      return isUnfinished && caches.guest(name)?.status?.nodeName === node
-        ? { operation: "UnfinishedSwitch" }
+      const damage = this.#journals.damaged.get(name);
+      return (isUnfinished || damage) && caches.guest(name)?.status?.nodeName === node
+        ? { operation: "UnfinishedSwitch", name: damage && `(${damage.message})` }
         : undefined;
     });
   }
@@ -60,7 +61,12 @@ export class VolumeMoves {
 
   /** Called about once a second. */
   async tick(isQuorate: boolean, signal: AbortSignal): Promise<void> {
-    const { node, caches, guests } = this.#parts;
+    const { node, caches, guests, locks, moveReports } = this.#parts;
+    for (const [name, damage] of [...this.#journals.damaged]) {
+      moveReports.obstacle(name, damage);
+      await this.#journals.read(name);
+      locks.refresh();
+    }
     for (const name of this.#journals.guests()) this.#settleLater(name);
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
@@ -156,7 +162,8 @@ export class VolumeMoves {
   }
 
   #isBusy(name: string): boolean {
-    return this.#journals.get(name) !== undefined || this.#moves.isRunning(name) || this.#sweeps.isRunning(name);
+    const hasJournal = this.#journals.get(name) !== undefined || this.#journals.damaged.has(name);
+    return hasJournal || this.#moves.isRunning(name) || this.#sweeps.isRunning(name);
   }
 
   #cancel(name: string): void {
