@@ -1,6 +1,6 @@
 /** Removes what this host has of a guest's volumes on storages that they have left, or were going to move to. */
 import { GUESTS, type Guest, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
-import type { VolumeState } from "../storage/index.ts";
+import type { Stamp, VolumeState } from "../storage/index.ts";
 import { type MoveParts, retire, storageInStatus } from "./parts.ts";
 
 /** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
@@ -16,7 +16,7 @@ export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): 
 }
 
 export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
-  const { client, namespace, node, caches, memory, storages, locks, log } = parts;
+  const { client, namespace, node, caches, memory, storages, log } = parts;
   const read = await client.get(GUESTS, { namespace, name });
   const vmid = read?.status?.vmid;
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined) return;
@@ -35,9 +35,8 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       // A pool that is being replaced may be gone already.
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
-      if (stray?.exists !== true || rank(stray) > rank(valid)) continue;
+      if (stray?.exists !== true || isNewer(stray, valid)) continue;
       if ((await driver.list()).find(({ id }) => id.vmid === vmid && id.volume === volume)?.guest !== uid) continue;
-      using _readers = await locks.acquire(name, { operation: "Rewind", timeoutMs: 60_000 });
       if (stray.replicaOf !== undefined && addsNothing(stray, valid))
         await driver.replication?.remove(ref, stray.replicaOf);
       else await retire(parts, ref);
@@ -46,14 +45,22 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   }
 }
 
-/** A disk without a lineage, such as a shared one, counts as the newest if it is valid. One that is not is kept anyway. */
-function rank({ replicaOf, stamp, versions }: VolumeState): number {
-  const lineage = replicaOf === undefined ? stamp && { run: stamp.run, final: true } : versions.at(-1)?.stamp;
-  return lineage === undefined ? Number.NaN : rankOf(lineage);
+/** A disk without a lineage, such as a shared one, is neither newer nor older than another. */
+function isNewer(stray: VolumeState, valid: VolumeState): boolean {
+  const [one, other] = [stray, valid].map(lineageOf);
+  return one !== undefined && other !== undefined && rankOf(one) > rankOf(other);
 }
 
-/** The valid disk has the copy's history, apart from its last state. */
-function addsNothing({ versions }: VolumeState, valid: VolumeState): boolean {
+function lineageOf({ replicaOf, stamp, versions }: VolumeState): Pick<Stamp, "run" | "final"> | undefined {
+  return replicaOf === undefined ? stamp && { run: stamp.run, final: true } : versions.at(-1)?.stamp;
+}
+
+/** The valid disk has the copy's history, and its last state or a later one of that run. Another run may have begun with older data. */
+export function addsNothing(stray: VolumeState, valid: VolumeState): boolean {
+  const run = lineageOf(stray)?.run;
+  const isContinued = run !== undefined && run === lineageOf(valid)?.run && !isNewer(stray, valid);
   const isKept = (name: string) => valid.versions.some((version) => version.name === name);
-  return versions.every(({ job, name }, i) => job !== undefined && (i === versions.length - 1 || isKept(name)));
+  return stray.versions.every(
+    ({ job, name }, i, { length }) => job !== undefined && (isKept(name) || (isContinued && i === length - 1)),
+  );
 }
