@@ -39,7 +39,7 @@ import {
   jobSpec,
   POLICY_LABEL,
   policySpec,
-  STORAGES,
+  storagesOf,
   vmidOf,
   volumeSpecs,
 } from "./disks/objects.ts";
@@ -151,7 +151,7 @@ function clusterSpec(scenario: Scenario): Spec<Cluster> {
           },
         }
       : {}),
-    ...(hasDisks(scenario) && { storages: STORAGES }),
+    ...(hasDisks(scenario) && { storages: storagesOf(scenario) }),
     guestIds: { lower: 100, upper: 1_000_000 },
     recoveryPoints: { maxAgeDays: 14, maxPoolPercent: 10 },
     replication: { maxParallelRuns: 4 },

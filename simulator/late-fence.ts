@@ -200,7 +200,7 @@ export class LateFence {
     const others = [...nodes.values()].filter(
       (host) => host.name !== node && this.#speaks(host) && !host.isInMaintenance(api),
     );
-    const pools = others.map(({ name }) => disks.pool(name)).filter(({ state }) => state === "Available");
+    const pools = others.flatMap(({ name }) => (disks.pool(name).state === "Available" ? disks.at(name) : []));
     const running = [...guests.runningOn(node)].map((name) => disks.writers.get(name));
     const isOnlyHere = (guest: Writer | undefined) => guest && !pools.some((pool) => pool.startable(guest.volumes));
     return running.length > 0 && running.every(isOnlyHere);

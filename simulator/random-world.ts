@@ -219,6 +219,8 @@ const COMMANDS = new Set([
   "job.run",
   "job.add",
   "service.consent",
+  "volume.move",
+  "volume.revert",
   "delay",
   "repair",
 ]);

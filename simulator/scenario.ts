@@ -114,6 +114,8 @@ export interface Scenario {
     readonly transferNetwork: boolean;
     /** It has a BackupStore, and the controllers and rules for snapshots, backups and drills. */
     readonly protection: boolean;
+    /** An operation moves a volume, so each host has several storages. */
+    readonly movesVolumes: boolean;
     /** On how many hosts a standby site keeps each guest. */
     readonly standbyCopies: number;
   };
@@ -214,6 +216,7 @@ export function parseScenario(raw: Json, source = "this"): Scenario {
       qdevice: cluster.qdevice === true,
       transferNetwork: cluster.transfer_network === true,
       protection: cluster.protection === true || NEEDS_PROTECTION.test(JSON.stringify(steps)),
+      movesVolumes: JSON.stringify(steps).includes('"op":"volume.move"'),
       standbyCopies: number(cluster.standby_copies, 1),
     },
     batches: steps.flatMap((ops, i) => {

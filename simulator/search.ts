@@ -17,6 +17,7 @@ import { shrink } from "./shrink.ts";
 import { SITE_DEFECTS } from "./sites/defects.ts";
 import { addCounts, type PairCounts } from "./sites/overlaps.ts";
 import { randomSiteWorld } from "./sites/random-sites.ts";
+import { withStorageMoves } from "./storage-moves/random-storage-moves.ts";
 
 /** One cluster without disks, one with disks, or two sites with all features. */
 export const KINDS = ["cluster", "disks", "sites"] as const;
@@ -99,7 +100,7 @@ function kindFor(defect = ""): Kind {
 }
 
 /**
- * Of the worlds with disks, every third has machines, which move live.
+ * Of the worlds with disks, every third has machines, which move live. Some move volumes to another storage too.
  * @param overlaps of the seed's earlier worlds with two sites, so that the next one prefers rare pairs of operations
  */
 export function worldOf(
@@ -113,7 +114,8 @@ export function worldOf(
   if (kind === "sites") return randomSiteWorld(random, overlaps, defect);
   if (kind === "cluster") return randomWorld(random, defect);
   const isLive = defect === undefined ? index % 3 === 2 : Object.hasOwn(LIVE_DEFECTS, defect);
-  return (isLive ? randomLiveWorld : randomDiskWorld)(random, defect);
+  const world = (isLive ? randomLiveWorld : randomDiskWorld)(random, defect);
+  return defect === undefined && random.chance(isLive ? 0.6 : 0.15) ? withStorageMoves(random, world) : world;
 }
 
 export function countFaults(world: World): number {

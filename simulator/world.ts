@@ -134,7 +134,7 @@ export class World implements Stage {
       bootOf: (node) => this.nodes.get(node)?.bootId ?? "",
       isPrimary: (id) => this.isPrimary(id),
       lacksData: (id) => this.dataRules.excuse(id),
-      leaks: () => (scenario.cluster.protection ? leaksOf(this) : []),
+      leaks: () => (scenario.cluster.protection ? leaksOf(this, (id) => this.dataRules.excuse(id) !== undefined) : []),
     });
     const violated: Violated = (...violation) => this.invariants.violated(...violation);
     this.dataRules = new DataRules(this, violated);

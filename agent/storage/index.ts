@@ -30,6 +30,7 @@ export {
   type VolumeId,
   type VolumeRef,
   volumeName,
+  volumeOf,
 } from "./names.ts";
 export type { OpenStorage } from "./registry.ts";
 export type {

@@ -38,7 +38,7 @@ export const DATA_DEFECTS: Readonly<Record<string, Defect>> = {
         ...target,
         describe: async (volumes) =>
           (await target.describe(volumes)).map((state) =>
-            disks.pool(source).find(state.id) === undefined ? { id: state.id, exists: false, versions: [] } : state,
+            disks.at(source).find(state.id) === undefined ? { id: state.id, exists: false, versions: [] } : state,
           ),
       }),
     }),

@@ -5,13 +5,14 @@
  * - data.not-newest: a guest started without records that a healthy node has.
  * - data.too-old: it lost more than `maxDataAgeSeconds`, and nobody consented. A guest without HA may lose nothing.
  * - data.move-loses: a Migration succeeded, and its target lacks the last records.
- * - data.resumed-without: a live migration resumed a guest on disks that lack some of its records.
+ * - data.resumed-without: a live migration or a storage move resumed a guest on disks that lack some of its records.
  * - data.loss-not-shown: `lastFailover` names a smaller loss than there was.
  * - data.unused: a wanted guest stays down, although a healthy node has data that it may start from.
  * - data.wrong-disks: a guest runs with a copy, or with volumes of different moments.
  * - data.last-holder-removed: an agent removed records that no other disk has.
  * - data.plugged-early: a running guest got a volume that a job has not copied, or that a failover would create empty.
  * - data.held-back: a job misses its interval while it sends a volume that the guest has yet to get.
+ * - data.copy-unusable: in a world with storage moves, a failover could use a job's copy, and then cannot.
  * - data.not-sent: after an orderly end, a healthy target lacks the last records.
  */
 import { type VolumeId, volumeName } from "../../agent/storage/index.ts";
@@ -24,11 +25,14 @@ import {
   implicitResource,
   MIGRATIONS,
   type Migration,
+  placedVolumes,
   REPLICATION_JOBS,
 } from "../../crds/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
+import { UsableCopies } from "../storage-moves/move-rules.ts";
+import { reached } from "../storage-moves/steps.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
@@ -69,6 +73,7 @@ export class DataRules implements DiskObserver {
   readonly #violated: Violated;
   readonly health: Health;
   readonly #reports: TrueReports;
+  readonly #copies: UsableCopies | undefined;
   readonly #ends = new Map<Writer, End>();
   /** Since when a guest could have been started, and under which circumstances. */
   readonly #down = new Map<Writer, { readonly since: number; readonly circumstances: string }>();
@@ -79,11 +84,13 @@ export class DataRules implements DiskObserver {
     this.#violated = violated;
     this.health = new Health(world);
     this.#reports = new TrueReports(world, this.health);
+    if (world.scenario.cluster.movesVolumes) this.#copies = new UsableCopies(world);
   }
 
   /** Call it after each operation, and every second. */
   look(): void {
     this.health.look();
+    this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
       const wrong = this.#reports.wrong(guest);
@@ -95,11 +102,21 @@ export class DataRules implements DiskObserver {
     }
   }
 
+  storageOf({ vmid, volume }: VolumeId, node: string): string | undefined {
+    const { api, disks } = this.#world;
+    const name = disks.writerOf(vmid, node)?.name;
+    const guest =
+      name === undefined
+        ? api.all(GUESTS).find(({ status }) => status?.vmid === vmid)
+        : api.peek(GUESTS, { namespace: NAMESPACE, name });
+    return guest && placedVolumes(guest).find((each) => each.name === volume)?.storageName;
+  }
+
   starts(guest: Writer, node: string): void {
     this.#ends.delete(guest);
     this.health.look();
     const { name, newest } = guest;
-    const { content } = this.#world.disks.pool(node).startable(guest.volumes) ?? {};
+    const { content } = this.#world.disks.opened(name, node).startable(guest.volumes) ?? {};
     const lostMs = missingSpan(content, newest);
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.start", { subject: name, ...shown });
@@ -118,7 +135,7 @@ export class DataRules implements DiskObserver {
   }
 
   resumes({ name, volumes, newest }: Writer, node: string): void {
-    const { content } = this.#world.disks.pool(node).startable(volumes) ?? {};
+    const { content } = this.#world.disks.at(node).startable(volumes) ?? {};
     const shown = { node, record: numberOf(content), newest: numberOf(newest) };
     this.#world.env("data.resume", { subject: name, ...shown });
     if (content !== newest) this.#violated("data.resumed-without", name, shown);
@@ -128,17 +145,17 @@ export class DataRules implements DiskObserver {
     const { api, disks } = this.#world;
     this.#world.env("data.plug", { subject: guest.name, node, volume: id.volume });
     const earlier = guest.volumes.filter(({ volume }) => volume !== id.volume);
-    const setsBack = (pool: Pool) => {
-      const [before, after] = [pool.startable(earlier), pool.startable(guest.volumes)];
+    const setsBack = (target: string) => {
+      const [before, after] = [earlier, guest.volumes].map((ids) => disks.at(target).startable(ids));
       // A run may be under way, with the first of the volumes.
-      const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === pool.node);
+      const isSending = [...disks.transfers.streams].some(({ vmid, to }) => vmid === id.vmid && to === target);
       return before !== undefined && (after === undefined || (after.content !== before.content && !isSending));
     };
     const lacking = api
       .all(REPLICATION_JOBS)
       .filter(({ metadata, spec }) => spec.guestName === guest.name && metadata.deletionTimestamp === undefined)
       .map(({ status }) => status?.targetNodeName ?? node)
-      .filter((target) => setsBack(disks.pool(target)));
+      .filter(setsBack);
     const entry = this.#guestStatus(guest)?.volumes?.find(({ name }) => name === id.volume);
     if (lacking.length > 0 || entry === undefined || entry.unused === true)
       this.#violated("data.plugged-early", guest.name, { node, volume: id.volume, lacking, entry });
@@ -148,8 +165,8 @@ export class DataRules implements DiskObserver {
     const { api, disks, time } = this.#world;
     const hasBase = (target: string) =>
       guest.volumes.every((id) => {
-        const { replicaOf, snapshots } = disks.pool(target).find(id) ?? {};
-        const own = disks.pool(node).find(id)?.snapshots ?? [];
+        const { replicaOf, snapshots } = disks.at(target).find(id) ?? {};
+        const own = disks.opened(guest.name, node).find(id)?.snapshots ?? [];
         return replicaOf !== undefined && own.some((snapshot) => snapshot.id === snapshots?.at(-1)?.id);
       });
     const { targetNodeName } = this.#resource(guest)?.status ?? {};
@@ -171,6 +188,7 @@ export class DataRules implements DiskObserver {
       if (!this.#world.isAtPeer(after.metadata.name))
         this.#world.disks.declared(after.metadata.name, names(before), names(after));
     }
+    if (type.plural === GUESTS.plural && before && after) this.#guestWritten(before as Guest, after as Guest);
     const hasSucceeded = (migration: unknown) => (migration as Migration | undefined)?.status?.state === "Succeeded";
     if (type.plural !== MIGRATIONS.plural || hasSucceeded(before) || !hasSucceeded(after)) return;
     const { spec, status } = after as Migration;
@@ -179,7 +197,7 @@ export class DataRules implements DiskObserver {
     const { disks, nodes } = this.#world;
     const guest = disks.writers.get(guestName);
     if (guest === undefined || !nodes.has(node) || !this.health.serves(node, KNOWN_MS)) return;
-    const has = disks.pool(node).startable(guest.volumes)?.content;
+    const has = disks.at(node).startable(guest.volumes)?.content;
     if (has !== guest.newest)
       this.#violated("data.move-loses", guestName, { node, has: numberOf(has), newest: numberOf(guest.newest) });
   }
@@ -206,7 +224,7 @@ export class DataRules implements DiskObserver {
       ...disks.pools.flatMap((pool) => (pool.state === "Missing" ? [] : pool.contents(id))),
       ...this.#lost.flatMap((lost) => (lost.volume === volume && time.now - lost.at < RACE_MS ? lost.contents : [])),
     ];
-    const gone = contents.find((content) => content !== undefined && !left.some((other) => includes(other, content)));
+    const gone = contents.find((content) => numberOf(content) > 0 && !left.some((other) => includes(other, content)));
     if (gone !== undefined) this.#violated("data.last-holder-removed", volume, { node, record: gone.number });
   }
 
@@ -217,12 +235,29 @@ export class DataRules implements DiskObserver {
     return hasData ? undefined : "no node has data that it may start from";
   }
 
+  #guestWritten(before: Guest, after: Guest): void {
+    const { disks, time } = this.#world;
+    const { metadata, status } = after;
+    const hasMoved = ({ name, storageName }: { name: string; storageName: string }) =>
+      placedVolumes(before).some((was) => was.name === name && was.storageName !== storageName);
+    const moved = this.#copies === undefined ? [] : placedVolumes(after).filter(hasMoved);
+    for (const { name: volume, storageName: storage } of moved)
+      this.#world.env("data.moved", { subject: metadata.name, node: status?.nodeName, volume, storage });
+    if (moved.length === 0) return;
+    this.#requireCopies();
+    time.after(0, () => reached(disks, "recorded", metadata.name, status?.nodeName ?? ""));
+  }
+
+  #requireCopies(): void {
+    for (const { guest, node } of this.#copies?.lost() ?? []) this.#violated("data.copy-unusable", guest, { node });
+  }
+
   /** Healthy nodes with data of the guest. One in maintenance takes no guest, and can pass on only the newest data. */
   #holders(guest: Writer, healthyMs = KNOWN_MS): Holder[] {
     const { api, disks, nodes } = this.#world;
     return [...nodes].flatMap(([node, host]) => {
       if (!this.health.serves(node, healthyMs) || !this.health.isOnline(node, healthyMs)) return [];
-      const data = disks.pool(node).startable(guest.volumes);
+      const data = disks.at(node).startable(guest.volumes);
       return data === undefined || host.isInMaintenance(api) ? [] : [{ node, content: data.content }];
     });
   }
@@ -278,7 +313,7 @@ export class DataRules implements DiskObserver {
       );
       const isWell = this.health.serves(target, ms) && this.health.getsDifferences(target, ms);
       if (!hasJob || !isWell || this.health.isCut(target, ms)) continue;
-      const has = disks.pool(target).startable(guest.volumes)?.content;
+      const has = disks.at(target).startable(guest.volumes)?.content;
       // A restore may have followed the end.
       if (has !== content && has !== guest.newest)
         this.#violated("data.not-sent", guest.name, { node, target, has: numberOf(has), newest: numberOf(content) });

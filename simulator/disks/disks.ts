@@ -1,12 +1,15 @@
-import type { VolumeId } from "../../agent/storage/index.ts";
+import type { VolumeId, VolumeRef } from "../../agent/storage/index.ts";
 import type { Guests } from "../guests.ts";
 import { Migrations } from "../live/migrations.ts";
 import { Repository } from "../protection/repository.ts";
 import type { Scenario } from "../scenario.ts";
+import type { Mirror } from "../storage-moves/memory-switcher.ts";
+import { reached } from "../storage-moves/steps.ts";
 import type { VirtualTime } from "../virtual-time.ts";
-import { volumeIds } from "./objects.ts";
-import { Pool, type PoolState, type PoolSurroundings, type Volume } from "./pool.ts";
-import { type Content, type DataRecord, isOneMoment, numberOf } from "./records.ts";
+import { storagesOf, volumeIds } from "./objects.ts";
+import { PlacedDisks } from "./placed-disks.ts";
+import { Pool, type PoolState, type PoolSurroundings, STORAGE, type Volume } from "./pool.ts";
+import { type Content, type DataRecord, isOneMoment, numberOf, TORN } from "./records.ts";
 import { Transfers } from "./transfers.ts";
 
 /** A guest with local disks. */
@@ -33,13 +36,28 @@ export interface Restored {
   readonly record: DataRecord;
 }
 
+/** What one process of a guest has open. */
+export interface OpenDisks {
+  /** Both by volume. */
+  readonly storages: Map<string, string>;
+  readonly mirrors: Map<string, Mirror>;
+  /** The attempt in which it last switched disks. */
+  switchedIn?: string;
+  /** By a switch. */
+  isPaused?: boolean;
+  /** A snapshot keeps it from writing until then, in virtual milliseconds. */
+  stillUntil?: number;
+}
+
 /** Told of what happens to data. */
 export interface DiskObserver {
+  /** The storage on which the objects of the node's cluster have this volume. */
+  storageOf?(id: VolumeId, node: string): string | undefined;
   /** The other site was promoted, though this one may not know it. */
   isSuperseded?(guest: Writer, node: string): boolean;
   /** It has opened its disks there, and has not written yet. */
   starts(guest: Writer, node: string): void;
-  /** A live migration lets it go on there. It has not written yet. */
+  /** A live migration or a storage move resumes it there. It has not written yet. */
   resumes(guest: Writer, node: string): void;
   /** It has got a volume while it runs, and has not written to it yet. */
   plugged(guest: Writer, node: string, id: VolumeId): void;
@@ -72,7 +90,11 @@ export class Disks {
   readonly images: Content[] = [];
   /** Counts the names that administrators have given to snapshots, backups and volumes. */
   names = 0;
+  /** By host: how often it has got new, empty pools. */
+  readonly emptied = new Map<string, number>();
   observer: DiskObserver | undefined;
+  /** By `guest@node`, of its last process there. */
+  readonly #open = new Map<string, OpenDisks>();
   readonly #parts: DisksParts;
   readonly #pools = new Map<string, Pool>();
   readonly #surroundings: PoolSurroundings;
@@ -80,9 +102,14 @@ export class Disks {
   constructor(parts: DisksParts) {
     this.#parts = parts;
     this.transfers = new Transfers(parts.linked);
+    this.transfers.onStream = ({ volume, step }, from) => {
+      if (this.at(from).poolOf(volume).storage !== volume.storage)
+        reached(this, step.from === undefined ? "seed" : "last", this.writerOf(volume.vmid, from)?.name, from);
+    };
     let last = 0;
     this.#surroundings = {
       next: () => ++last,
+      pool: (...place) => this.pool(...place),
       snapshots: this.snapshots,
       images: this.images,
       // The disks of a drill, and those of a clone that was never filled, hold no data of their own.
@@ -117,10 +144,41 @@ export class Disks {
     );
   }
 
-  pool(node: string): Pool {
-    const pool = this.#pools.get(node) ?? new Pool(node, this.#surroundings);
-    this.#pools.set(node, pool);
+  pool(node: string, storage = STORAGE): Pool {
+    const key = storage === STORAGE ? node : `${node} ${storage}`;
+    const pool = this.#pools.get(key) ?? new Pool(node, storage, this.#surroundings);
+    this.#pools.set(key, pool);
     return pool;
+  }
+
+  poolsOf(node: string): Pool[] {
+    return storagesOf(this.#parts.scenario).map(({ name }) => this.pool(node, name));
+  }
+
+  /** The disks that count on a host: those that a guest has open there, or else those that a start would use. */
+  at(node: string): PlacedDisks {
+    if (!this.#parts.scenario.cluster.movesVolumes) return new PlacedDisks(() => this.pool(node));
+    return new PlacedDisks((id) => {
+      const open = this.openOn(this.writerOf(id.vmid, node)?.name ?? "", node);
+      return this.pool(node, open?.storages.get(id.volume) ?? this.observer?.storageOf?.(id, node));
+    });
+  }
+
+  /** The disks of the guest's last process there, which may be starting or have ended. */
+  opened(name: string, node: string): PlacedDisks {
+    return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
+  }
+
+  /** Undefined: the guest has no process there. */
+  openOn(name: string, node: string): OpenDisks | undefined {
+    const { guests } = this.#parts;
+    return guests.runsOn(name, node) || guests.isHeld(name, node) ? this.#open.get(`${name}@${node}`) : undefined;
+  }
+
+  /** A new process of the guest is about to open these. */
+  open(name: string, node: string, volumes: readonly Pick<VolumeRef, "storage" | "volume">[]): void {
+    const storages = new Map(volumes.map(({ volume, storage }) => [volume, storage]));
+    if (this.openOn(name, node) === undefined) this.#open.set(`${name}@${node}`, { storages, mirrors: new Map() });
   }
 
   writerOf(vmid: number, node: string): Writer | undefined {
@@ -157,7 +215,8 @@ export class Disks {
   }
 
   /** The running guest gets a further volume, and writes to it at once. */
-  plug(name: string, node: string, volume: string): void {
+  plug(name: string, node: string, volume: string, storage: string): void {
+    this.openOn(name, node)?.storages.set(volume, storage);
     const guest = this.writers.get(name);
     const vmid = guest?.volumes[0]?.vmid;
     if (guest === undefined || vmid === undefined || guest.volumes.some((id) => id.volume === volume)) return;
@@ -182,24 +241,27 @@ export class Disks {
       .length;
   }
 
-  /** Guests end with a pool that goes missing. On one that is full or suspended they stand still. */
+  /** Guests end with a pool that goes missing. On one that is full or suspended they stand still. A fault hits all pools of the host. */
   setPool(node: string, state: PoolState, { isEmpty = false } = {}): void {
-    const pool = this.pool(node);
+    const pools = this.poolsOf(node);
     const { guests } = this.#parts;
     if (state === "Missing" || isEmpty) {
-      this.observer?.loses(pool);
+      for (const pool of pools) this.observer?.loses(pool);
       for (const name of guests.runningOn(node)) if (this.writers.has(name)) guests.panic(name, node);
       for (const name of guests.heldOn(node).keys()) if (this.writers.has(name)) guests.dismiss(name, node);
     }
-    if (isEmpty) for (const held of [pool.volumes, pool.branches, pool.clones]) held.clear();
-    pool.state = state;
+    if (isEmpty) this.emptied.set(node, (this.emptied.get(node) ?? 0) + 1);
+    for (const pool of pools) {
+      if (isEmpty) for (const held of [pool.volumes, pool.branches, pool.clones]) held.clear();
+      pool.state = state;
+    }
   }
 
   /** Whether a process of the guest can open its disks there. */
   canOpen(name: string, node: string): boolean {
-    const pool = this.pool(node);
+    const [{ state }, opened] = [this.pool(node), this.opened(name, node)];
     const volumes = this.writers.get(name)?.volumes ?? [];
-    return volumes.every((id) => pool.state !== "Missing" && pool.state !== "Suspended" && pool.find(id) !== undefined);
+    return volumes.every((id) => state !== "Missing" && state !== "Suspended" && opened.find(id) !== undefined);
   }
 
   /** A process that waits for a suspended pool cannot be ended. */
@@ -250,9 +312,11 @@ export class Disks {
   }
 
   #write(guest: Writer, node: string): void {
-    const pool = this.pool(node);
-    if (pool.state !== "Available" || this.#parts.guests.hangs(guest.name, node)) return;
-    const volumes = guest.volumes.flatMap((id) => pool.find(id) ?? []);
+    const { guests, time } = this.#parts;
+    const { mirrors, stillUntil = 0 } = this.openOn(guest.name, node) ?? {};
+    if (this.pool(node).state !== "Available" || guests.hangs(guest.name, node) || time.now < stillUntil) return;
+    const opened = this.opened(guest.name, node);
+    const volumes = guest.volumes.flatMap((id) => opened.find(id) ?? []);
     const areOwn = volumes.length === guest.volumes.length && volumes.every(({ replicaOf }) => replicaOf === undefined);
     if (!areOwn || !isOneMoment(volumes)) this.observer?.lacksDisks(guest, node);
     const record = this.#next(
@@ -262,6 +326,7 @@ export class Disks {
     );
     guest.newest = record;
     for (const volume of volumes) volume.content = after(volume.content, record);
+    for (const { target } of mirrors?.values() ?? []) Object.assign(target, { content: TORN, cached: undefined });
   }
 
   /** The first volume begins a restore, and the others follow it. */

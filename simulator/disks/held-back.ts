@@ -21,7 +21,7 @@ export function heldBack(guest: Writer, { api, disks, guests, time }: Stage, hea
       .all(REPLICATION_JOBS)
       .find((each) => each.spec.guestName === guest.name && each.status?.targetNodeName === to && isActiveJob(each));
     const ms = (job?.spec.intervalSeconds ?? Infinity) * 1000 + LATE_MS;
-    const copy = disks.pool(to).startable(guest.volumes);
+    const copy = disks.at(to).startable(guest.volumes);
     if (copy === undefined || time.now - since <= ms || !health.getsDifferences(to, ms)) continue;
     const lostMs = missingSpan(copy.content, guest.newest);
     if (lostMs > ms && health.serves(from, ms) && health.serves(to, ms)) return { node: to, volume, lostMs };

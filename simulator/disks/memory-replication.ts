@@ -5,6 +5,7 @@ import {
   type CopyMark,
   checkedMaker,
   type JobId,
+  type KeptBranch,
   makerOf,
   marked,
   type Observed,
@@ -222,11 +223,11 @@ function discard(pool: Pool, volume: Volume, job: JobId, old: readonly VersionRe
 }
 
 /** Turns the volume into a branch. @returns its name */
-function keep(pool: Pool, volume: Volume, wallMs: number): string {
+export function keep(pool: Pool, volume: Volume, wallMs: number, given?: KeptBranch["cause"]): string {
   const { id, guest, replicaOf } = volume;
   const name = branchName(id, wallMs);
   if (pool.branches.has(name)) throw new QuorateError("NameTaken", `${name} exists already`);
-  const cause = replicaOf === undefined ? "NodeLost" : "NewerCopy";
+  const cause = given ?? (replicaOf === undefined ? "NodeLost" : "NewerCopy");
   const keptAt = wallMs - (wallMs % 1000);
   pool.branches.set(name, { name, volume: id, keptAt, guest, cause, bytes: 1, hasForeignData: false, kept: volume });
   pool.volumes.delete(volumeName(id));

@@ -3,13 +3,13 @@ import { branchName, type StorageDriver, snapshotName, type VolumeId, volumeName
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage, writeImage } from "./images.ts";
 import { takeSnapshot } from "./memory-replication.ts";
-import { type Pool, STORAGE, type StoredSnapshot } from "./pool.ts";
+import type { Pool, StoredSnapshot } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";
 
 type SnapshotAccess = NonNullable<StorageDriver["snapshots"]>;
 
-/** The names of open snapshots among the clones of a pool begin so. */
-export const OPEN = `/${STORAGE}/open-`;
+/** The names of open snapshots among the clones of a pool contain this. */
+export const OPEN = "/open-";
 
 /** Reads and restores the snapshots of `MemoryStorage`. As on ZFS, each use is a clone that keeps its snapshot. */
 export class MemorySnapshots implements SnapshotAccess {
@@ -21,7 +21,7 @@ export class MemorySnapshots implements SnapshotAccess {
 
   async open(id: VolumeId, version: string, user: string): Promise<string> {
     const pool = await this.#access.change();
-    const path = viewOf(id, user);
+    const path = viewOf(this.#access.pool, id, user);
     if (pool.clones.has(path)) return path;
     const snapshot = snapshotNamed(pool, id, version);
     pool.clones.set(path, snapshot.id);
@@ -30,13 +30,13 @@ export class MemorySnapshots implements SnapshotAccess {
   }
 
   async close(id: VolumeId, user: string): Promise<void> {
-    (await this.#access.read()).clones.delete(viewOf(id, user));
-    this.#access.files.remove(viewOf(id, user));
+    (await this.#access.read()).clones.delete(viewOf(this.#access.pool, id, user));
+    this.#access.files.remove(viewOf(this.#access.pool, id, user));
   }
 
   async closeAll(user: string): Promise<void> {
     const { clones } = await this.#access.read();
-    for (const view of [...clones.keys()].filter((name) => name.startsWith(OPEN) && name.endsWith(`.${user}`))) {
+    for (const view of [...clones.keys()].filter((name) => name.includes(OPEN) && name.endsWith(`.${user}`))) {
       clones.delete(view);
       this.#access.files.remove(view);
     }
@@ -89,8 +89,8 @@ export class MemorySnapshots implements SnapshotAccess {
   }
 }
 
-function viewOf(id: VolumeId, user: string): string {
-  return `${OPEN}${volumeName(id)}.${user}`;
+function viewOf({ storage }: Pool, id: VolumeId, user: string): string {
+  return `/${storage}${OPEN}${volumeName(id)}.${user}`;
 }
 
 function snapshotNamed(pool: Pool, id: VolumeId, name: string): StoredSnapshot {

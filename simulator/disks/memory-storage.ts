@@ -13,9 +13,9 @@ import {
 import type { StorageState } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { readImage } from "./images.ts";
-import { isWritten, MemoryReplication, mark, versionsOf } from "./memory-replication.ts";
+import { isWritten, keep, MemoryReplication, mark, versionsOf } from "./memory-replication.ts";
 import { MemorySnapshots } from "./memory-snapshots.ts";
-import { contentsOf, STORAGE, type Volume } from "./pool.ts";
+import { contentsOf, pathOf, type Volume } from "./pool.ts";
 import type { PoolAccess } from "./pool-access.ts";
 
 type NewVolume = Parameters<StorageDriver["ensureVolume"]>[1];
@@ -25,7 +25,7 @@ const RECORD_BYTES = 4096;
 
 /** The storage driver of a simulated host. It behaves like ZFS without bookmarks and resumable streams. */
 export class MemoryStorage implements StorageDriver {
-  readonly name = STORAGE;
+  readonly name: string;
   readonly type = "Memory";
   readonly shared = false;
   readonly replication: ReplicationStorage;
@@ -33,11 +33,12 @@ export class MemoryStorage implements StorageDriver {
   readonly snapshots: MemorySnapshots;
   readonly #access: PoolAccess;
 
-  constructor(access: PoolAccess) {
+  constructor(access: PoolAccess, onRetire?: (id: VolumeId) => void) {
+    this.name = access.pool.storage;
     this.#access = access;
     this.replication = new MemoryReplication(access, this);
     this.snapshots = new MemorySnapshots(access);
-    this.branches = keptBranches(access, this.snapshots);
+    this.branches = keptBranches(access, this.snapshots, onRetire);
   }
 
   async ensureVolume(id: VolumeId, { guest, image, sizeBytes }: NewVolume): Promise<{ path: string }> {
@@ -46,7 +47,7 @@ export class MemoryStorage implements StorageDriver {
     const pool = await this.#access.allocate();
     const content = image === undefined ? undefined : readImage(this.#access, image).content;
     requireOwn(pool.find(id) ?? pool.put({ id: idOf(id), guest, content, sizeBytes, snapshots: [] }));
-    return { path: pathOf(volumeName(id)) };
+    return { path: pathOf(this.name, volumeName(id)) };
   }
 
   async requireGuest(id: VolumeId, guest: string | undefined): Promise<void> {
@@ -62,7 +63,7 @@ export class MemoryStorage implements StorageDriver {
       volume.replicaOf = undefined;
     }
     volume.guest ??= guest;
-    return { path: pathOf(volumeName(id)), direct: false };
+    return { path: pathOf(this.name, volumeName(id)), direct: false };
   }
 
   async grow(id: VolumeId, sizeBytes: number): Promise<boolean> {
@@ -124,7 +125,7 @@ export class MemoryStorage implements StorageDriver {
   }
 }
 
-function keptBranches(access: PoolAccess, snapshots: MemorySnapshots): KeptBranches {
+function keptBranches(access: PoolAccess, snapshots: MemorySnapshots, onRetire?: (id: VolumeId) => void): KeptBranches {
   const unsupported = async () => {
     throw new QuorateError("NotSupported", "no simulated administrator promotes or inspects data");
   };
@@ -132,8 +133,16 @@ function keptBranches(access: PoolAccess, snapshots: MemorySnapshots): KeptBranc
     list: async () => [...(await access.read()).branches.values()].map(({ kept: _, ...branch }) => branch),
     poolBytes: async () => POOL_BYTES,
     replace: (id, source, wallMs) => snapshots.replace(id, source, wallMs),
+    retire: async (id, wallMs) => {
+      onRetire?.(id);
+      const pool = await access.change();
+      const volume = pool.find(id);
+      if (volume === undefined) return;
+      keep(pool, volume, wallMs, "Moved");
+      pool.clones.delete(volumeName(id));
+    },
     show: unsupported,
-    open: async (name) => ({ path: pathOf(name) }),
+    open: async (name) => ({ path: pathOf(access.pool.storage, name) }),
     close: async () => undefined,
     destroy: async (name) => {
       const pool = await access.change();
@@ -156,8 +165,4 @@ function requireOwn({ id, replicaOf }: Volume): void {
 
 function idOf({ vmid, volume }: VolumeId): VolumeId {
   return { vmid, volume };
-}
-
-function pathOf(name: string): string {
-  return `/${STORAGE}/${name}`;
 }

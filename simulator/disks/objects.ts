@@ -7,6 +7,16 @@ import { STORAGE } from "./pool.ts";
 
 export const STORAGES: ClusterStorage[] = [{ name: STORAGE, type: "ZFS", dataset: STORAGE, shared: false }];
 
+/** Hosts have these too in a scenario that moves volumes. Snapshots move along to the first only. */
+const FURTHER_STORAGES: ClusterStorage[] = [
+  { name: "fast", type: "ZFS", dataset: "fast", shared: false },
+  { name: "zvols", type: "ZFS", dataset: "zvols", shared: false, volumeFormat: "Block" },
+];
+
+export function storagesOf({ cluster }: Scenario): ClusterStorage[] {
+  return cluster.movesVolumes ? [...STORAGES, ...FURTHER_STORAGES] : STORAGES;
+}
+
 /** Its value is the name of the guest, and of the ReplicationPolicy that selects it. */
 export const POLICY_LABEL = "policy";
 

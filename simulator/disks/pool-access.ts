@@ -1,7 +1,7 @@
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disk } from "../host/disk.ts";
 import type { Process } from "../process.ts";
-import { type Pool, STORAGE } from "./pool.ts";
+import type { Pool } from "./pool.ts";
 
 /** Hosts and agents can die between two changes. */
 const CHANGE_MS = 20;
@@ -23,15 +23,20 @@ export class PoolAccess {
     this.agent = agent;
   }
 
+  /** To another pool of the same host. */
+  on(storage: string): PoolAccess {
+    return new PoolAccess(this.pool.world.pool(this.pool.node, storage), this.agent, this.files);
+  }
+
   /** @throws QuorateError StorageMissing, CommandTimeout */
   async read(): Promise<Pool> {
     const { pool, agent } = this;
     if (!agent.runs) await agent.sleep(1);
     for (let waited = 0; pool.state === "Suspended"; waited += 1000) {
-      if (waited >= COMMAND_TIMEOUT_MS) throw new QuorateError("CommandTimeout", `${STORAGE} does not answer`);
+      if (waited >= COMMAND_TIMEOUT_MS) throw new QuorateError("CommandTimeout", `${pool.storage} does not answer`);
       await agent.sleep(1000);
     }
-    if (pool.state === "Missing") throw new QuorateError("StorageMissing", `${STORAGE} is not on ${pool.node}`);
+    if (pool.state === "Missing") throw new QuorateError("StorageMissing", `${pool.storage} is not on ${pool.node}`);
     return pool;
   }
 
@@ -48,7 +53,7 @@ export class PoolAccess {
   /** A change that needs room. @throws QuorateError NoSpace */
   async allocate(): Promise<Pool> {
     const pool = await this.change();
-    if (pool.state === "Full") throw new QuorateError("NoSpace", `${STORAGE} on ${pool.node} is full`);
+    if (pool.state === "Full") throw new QuorateError("NoSpace", `${pool.storage} on ${pool.node} is full`);
     return pool;
   }
 }

@@ -5,10 +5,12 @@ import {
   type Version,
   type VolumeId,
   volumeName,
+  volumeOf,
 } from "../../agent/storage/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { type Content, isOneMoment } from "./records.ts";
+import type { Content } from "./records.ts";
 
+/** The storage on which all volumes begin. */
 export const STORAGE = "tank";
 
 export type PoolState = "Available" | "Missing" | "Suspended" | "Full";
@@ -37,6 +39,10 @@ export interface Volume {
   sizeBytes: number;
   /** Of a copy: what a live migration has written beside it. */
   incoming?: { readonly content: Content } | undefined;
+  /** What a mirror has written, and a snapshot gets only after a flush. */
+  cached?: { readonly content: Content } | undefined;
+  /** When its last complete copy from another storage began, by `PoolSurroundings.next`. */
+  syncBegan?: number;
   /** The oldest first. */
   snapshots: StoredSnapshot[];
 }
@@ -49,6 +55,7 @@ export interface Branch extends KeptBranch {
 export interface PoolSurroundings {
   /** Each call gives a higher number. */
   readonly next: () => number;
+  readonly pool: (node: string, storage: string) => Pool;
   /** By their ids. A stream names its snapshot, and carries nothing. */
   readonly snapshots: Map<string, Snapshot>;
   /** What the image files of all hosts hold, see `images.ts`. */
@@ -59,9 +66,10 @@ export interface PoolSurroundings {
   readonly onRemoved: (node: string, id: VolumeId, contents: readonly Content[]) => void;
 }
 
-/** The local storage of one host. It outlasts boots and agents. */
+/** A local storage of one host. It outlasts boots and agents. */
 export class Pool {
   readonly node: string;
+  readonly storage: string;
   readonly world: PoolSurroundings;
   state: PoolState = "Available";
   /** By `volumeName`. */
@@ -70,7 +78,8 @@ export class Pool {
   /** By the name of an open snapshot, a linked volume or a replaced disk: the id of the snapshot that it depends on. */
   readonly clones = new Map<string, string>();
 
-  constructor(node: string, world: PoolSurroundings) {
+  constructor(node: string, storage: string, world: PoolSurroundings) {
+    this.storage = storage;
     this.node = node;
     this.world = world;
   }
@@ -99,19 +108,20 @@ export class Pool {
     const volumes = [this.find(id), ...kept.filter((volume) => volumeName(volume.id) === volumeName(id))];
     return volumes.flatMap((volume) => (volume === undefined ? [] : contentsOf(volume)));
   }
-
-  /** The newest state that all these volumes have, with the name of its snapshot if they are copies. Undefined: a guest with them cannot start here. */
-  startable(ids: readonly VolumeId[]): { readonly content: Content; readonly name?: string } | undefined {
-    const volumes = ids.flatMap((id) => this.find(id) ?? []);
-    const [first] = volumes;
-    if (first === undefined || volumes.length < ids.length) return undefined;
-    if (volumes.every(({ replicaOf }) => replicaOf === undefined)) return isOneMoment(volumes) ? first : undefined;
-    return first.snapshots.findLast(({ name }) =>
-      volumes.every(({ snapshots }) => snapshots.some((snapshot) => snapshot.name === name)),
-    );
-  }
 }
 
 export function contentsOf({ content, incoming, snapshots }: Volume): Content[] {
   return [content, incoming?.content, ...snapshots.map((snapshot) => snapshot.content)];
+}
+
+export function pathOf(storage: string, name: string): string {
+  return `/${storage}/${name}`;
+}
+
+/** The reverse of `pathOf`, for a volume. */
+export function volumeAt(path: string): { readonly storage: string; readonly id: VolumeId } {
+  const [, storage = "", name = ""] = path.split("/");
+  const id = volumeOf(name);
+  if (id === undefined) throw new QuorateError("DataMissing", `${path} is no volume`);
+  return { storage, id };
 }

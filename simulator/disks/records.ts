@@ -15,6 +15,13 @@ export interface DataRecord {
 /** Undefined: an empty disk. */
 export type Content = DataRecord | undefined;
 
+/** The content of a disk that is being copied. It is of no one moment, and holds no record. */
+export const TORN: DataRecord = { number: 0, at: 0, previous: undefined, volumes: [] };
+
+export function isTorn(content: Content): boolean {
+  return content === TORN;
+}
+
 export function numberOf(content: Content): number {
   return content?.number ?? 0;
 }
@@ -24,6 +31,7 @@ export function isOneMoment(
   volumes: readonly { readonly id: { readonly volume: string }; readonly content: Content }[],
 ): boolean {
   const first = volumes[0]?.content;
+  if (volumes.some(({ content }) => isTorn(content))) return false;
   return volumes.every(
     ({ id, content }) => numberOf(content) === numberOf(first) || first?.volumes.includes(id.volume) === false,
   );
@@ -40,7 +48,7 @@ export function includes(content: Content, other: Content): boolean {
 export function missingSpan(content: Content, newest: Content): number {
   let first = newest;
   for (let [kept, lost] = [content, newest]; kept !== lost; ) {
-    if (numberOf(kept) > numberOf(lost)) kept = kept?.previous;
+    if (numberOf(kept) > numberOf(lost) || isTorn(kept)) kept = kept?.previous;
     else [first, lost] = [lost, lost?.previous];
   }
   return (newest?.at ?? 0) - (first?.at ?? 0);

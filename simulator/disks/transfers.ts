@@ -46,6 +46,7 @@ export class Transfers {
   readonly heldUpAt = new Map<string, number>();
   /** Those under way, and those whose receiver has died. */
   readonly streams = new Set<VolumeId & { from: string; to: string; receiver: Process; since: number }>();
+  onStream: ((stream: VolumeStream, from: string) => void) | undefined;
   readonly #servers = new Map<string, Server>();
   readonly #linked: (one: string, other: string) => boolean;
 
@@ -75,6 +76,7 @@ export class Transfers {
       (stream) => async (receiver, stopped) => {
         const running = { ...stream.volume, from: access.pool.node, to: node, receiver, since: access.agent.time.now };
         this.streams.add(running);
+        this.onStream?.(stream, access.pool.node);
         await this.#sending(access, node)(stream)(receiver, stopped).finally(() => this.streams.delete(running));
       },
     );
@@ -145,8 +147,9 @@ export class Transfers {
           });
           if (!agent.runs || !this.reaches(pool.node, node))
             throw new QuorateError("ConnectionLost", `the stream from node "${pool.node}" ended`);
-          const isReadable = pool.state === "Available" || pool.state === "Full";
-          const has = (id: string) => pool.find(volume)?.snapshots.some((snapshot) => snapshot.id === id) === true;
+          const source = pool.world.pool(pool.node, volume.storage);
+          const isReadable = source.state === "Available" || source.state === "Full";
+          const has = (id: string) => source.find(volume)?.snapshots.some((snapshot) => snapshot.id === id) === true;
           if (!isReadable || !has(step.to.id) || !has((step.from ?? step.to).id))
             throw new QuorateError("CommandFailed", `${step.to.name} cannot be read on ${pool.node}`);
         }

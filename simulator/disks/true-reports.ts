@@ -1,5 +1,5 @@
-import { isOwnerId, type VolumeId } from "../../agent/storage/index.ts";
-import { DISK_INVENTORIES } from "../../crds/index.ts";
+import { isOwnerId } from "../../agent/storage/index.ts";
+import { DISK_INVENTORIES, type DiskReport } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import type { Writer } from "./disks.ts";
@@ -37,7 +37,7 @@ export class TrueReports {
   }
 
   #holds({ name, volumes, removed }: Writer, node: string): string {
-    const pool = this.#world.disks.pool(node);
+    const pool = this.#world.disks.at(node);
     const found = volumes.flatMap((id) => pool.find(id) ?? []);
     const vmid = volumes[0]?.vmid;
     if (vmid === undefined || found.length === 0) return "";
@@ -53,7 +53,10 @@ export class TrueReports {
   #reports({ volumes }: Writer, node: string): string {
     const { disks = [] } = this.#world.api.peek(DISK_INVENTORIES, { namespace: NAMESPACE, name: node })?.status ?? {};
     // The disk of a removed volume stays, and is reported.
-    const isUsed = (disk: VolumeId) => volumes.some(({ vmid, volume }) => vmid === disk.vmid && volume === disk.volume);
+    const placed = this.#world.disks.at(node);
+    const isUsed = (disk: DiskReport) =>
+      volumes.some(({ vmid, volume }) => vmid === disk.vmid && volume === disk.volume) &&
+      placed.poolOf(disk).storage === disk.storageName;
     const own = disks.filter(isUsed).filter(({ role }) => role !== "Branch" && role !== "Missing");
     return [...new Set(own.map(({ role, snapshotName }) => (role === "Copy" ? snapshotName : role)))].join();
   }

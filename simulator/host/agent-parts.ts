@@ -13,12 +13,15 @@ import type { Guest, NodeUsage } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
+import type { Pool } from "../disks/pool.ts";
 import { PoolAccess } from "../disks/pool-access.ts";
 import type { Guests } from "../guests.ts";
 import { MemoryMechanics } from "../live/mechanics.ts";
 import type { Process } from "../process.ts";
 import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
+import { MemoryCopier } from "../storage-moves/memory-copier.ts";
+import { type MoveStep, reached } from "../storage-moves/steps.ts";
 import type { Disk } from "./disk.ts";
 import { GuestUnits } from "./guest-units.ts";
 
@@ -57,14 +60,17 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   const { node, namespace } = options;
   const { disks, agent } = simulated;
   const access = new PoolAccess(disks.pool(node), agent, simulated.files);
-  const storage = new MemoryStorage(access);
+  const step = (name: MoveStep, vmid: number) => reached(disks, name, disks.writerOf(vmid, node)?.name, node);
+  const driverOf = ({ storage }: Pool) => new MemoryStorage(access.on(storage), ({ vmid }) => step("retire", vmid));
+  const storages = new Map(disks.poolsOf(node).map((pool) => [pool.storage, driverOf(pool)]));
   const { target = (given) => given } = simulated.seams;
   const network = disks.transfers.of(access);
   const transport: Transport = { ...network, connect: (...peer) => target(network.connect(...peer), node) };
   const { consoles: _, ...parts } = guestParts(
     {
       ...options,
-      storageDrivers: { ZFS: () => storage },
+      storageDrivers: { ZFS: (_, { name }) => storages.get(name) as MemoryStorage },
+      copier: new MemoryCopier(access, step),
       guestDrivers: (["Service", "QEMU"] as const).map(
         (name) => new GuestUnits({ ...simulated, node, namespace }, name),
       ),

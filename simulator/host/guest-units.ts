@@ -12,8 +12,10 @@ import type { Guest, GuestMachine } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
+import { volumeAt } from "../disks/pool.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
+import { MemorySwitcher } from "../storage-moves/memory-switcher.ts";
 
 const START_MS = 1000;
 const STOP_MS = 1000;
@@ -21,6 +23,8 @@ const STOP_MS = 1000;
 const START_LIMIT_MS = 60_000;
 /** From a start to the prompt on the console. */
 const BOOT_MS = 5_000;
+/** A pause for snapshots ends by itself after this. */
+const PAUSE_MS = 1000;
 export const PROMPT = "login:";
 const PANICKED = { reason: "Panicked", message: "its kernel panicked, as the scenario says" };
 const NO_SPACE = { reason: "NoSpace", message: "its pool is full" };
@@ -44,7 +48,21 @@ export class GuestUnits implements GuestDriver {
   readonly #startTimes = new Map<number, string>();
   readonly name: "Service" | "QEMU";
   readonly stopsWithHost = true;
-  readonly quiesce = { hold: async () => async () => undefined, resumeForgotten: async () => false };
+  readonly switcher?: MemorySwitcher;
+  readonly quiesce: NonNullable<GuestDriver["quiesce"]> = {
+    hold: async ({ name }, level) => {
+      const { disks, node, agent } = this.#parts;
+      const open = level === "Pause" ? disks.openOn(name, node) : undefined;
+      if (open === undefined) return async () => undefined;
+      const until = agent.time.now + PAUSE_MS;
+      open.stillUntil = until;
+      return async () => {
+        open.stillUntil = 0;
+        if (agent.time.now >= until) throw new QuorateError("SnapshotsTooSlow", `${name} was resumed meanwhile`);
+      };
+    },
+    resumeForgotten: async () => false,
+  };
   readonly console: NonNullable<GuestDriver["console"]> = {
     connect: () => Promise.reject(new QuorateError("NotSupported", "nobody types on a simulated console")),
     log: async ({ name }) => {
@@ -56,6 +74,7 @@ export class GuestUnits implements GuestDriver {
   constructor(parts: GuestUnitsParts, name: "Service" | "QEMU") {
     this.name = name;
     this.#parts = parts;
+    if (name === "QEMU") this.switcher = new MemorySwitcher(parts);
   }
 
   async states(guests: readonly GuestProcess[]): Promise<GuestStatus[]> {
@@ -74,6 +93,7 @@ export class GuestUnits implements GuestDriver {
   async start({ name, volumes }: GuestDefinition, { launch }: StartOptions): Promise<void> {
     await launch?.();
     this.#parts.disks.attach(name, volumes);
+    this.#parts.disks.open(name, this.#parts.node, volumes);
     return this.#told(this.#start(name));
   }
 
@@ -94,9 +114,9 @@ export class GuestUnits implements GuestDriver {
   };
 
   readonly hotPlug: NonNullable<GuestDriver["hotPlug"]> = {
-    attach: async ({ name }, { volume }) => {
+    attach: async ({ name }, { volume, path }) => {
       const { guests, disks, node } = this.#parts;
-      if (guests.runsOn(name, node)) disks.plug(name, node, volume);
+      if (guests.runsOn(name, node)) disks.plug(name, node, volume, volumeAt(path).storage);
     },
     detach: async ({ name }, volume) => {
       const { guests, disks, node } = this.#parts;

@@ -10,12 +10,18 @@ import type {
   SendOptions,
   Sent,
 } from "../../agent/migration/index.ts";
-import { type Stamp, type StorageDriver, stampOfRun, stampOfSalvaged } from "../../agent/storage/index.ts";
-import type { Guest } from "../../crds/index.ts";
+import {
+  type Stamp,
+  type StorageDriver,
+  stampOfRun,
+  stampOfSalvaged,
+  type VolumeId,
+} from "../../agent/storage/index.ts";
+import { type Guest, volumesOf } from "../../crds/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Disks } from "../disks/disks.ts";
 import { MemoryStorage } from "../disks/memory-storage.ts";
-import { STORAGE, type Volume } from "../disks/pool.ts";
+import type { Volume } from "../disks/pool.ts";
 import type { PoolAccess } from "../disks/pool-access.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
@@ -141,7 +147,7 @@ export class MemoryMechanics implements Mechanics {
     onProgress({ phase: "Switchover", bytes: MEMORY_ROUNDS * ROUND_BYTES, total: MEMORY_ROUNDS * ROUND_BYTES });
     await this.#step("paused", move);
     this.#requireStream(move);
-    for (const { id, content } of this.#volumes(move)) disks.pool(move.target).get(id).incoming = { content };
+    for (const { id, content } of this.#volumes(move)) disks.at(move.target).poolOf(id).get(id).incoming = { content };
     return { snapshotAt, pausedAt };
   }
 
@@ -164,16 +170,18 @@ export class MemoryMechanics implements Mechanics {
         if (newest === undefined) continue;
         const sent = volume.snapshots.find((each) => each.id === this.#sent.get(move.guest)?.versions[id.volume]);
         volume.content = newest.content;
-        await this.#storage.replication?.becomeCopy(id, [...(sent?.heldBy ?? [])][0] ?? `${id.vmid}-0`, newest);
+        await this.#storageOf(id).replication?.becomeCopy(id, [...(sent?.heldBy ?? [])][0] ?? `${id.vmid}-0`, newest);
         pool.world.onRemoved(pool.node, id, [content]);
       }
     this.#release(move);
     await this.#options.inventory.flush();
   }
 
-  async receive(move: Move, { status }: Guest): Promise<void> {
+  async receive(move: Move, guest: Guest): Promise<void> {
     const { node, replication } = this.#options;
-    await replication.abortReceives(status?.vmid ?? 0);
+    await replication.abortReceives(guest.status?.vmid ?? 0);
+    const volumes = volumesOf(guest).map(({ name, storageName }) => ({ volume: name, storage: storageName }));
+    this.#world.disks.open(move.guest, node, volumes);
     if (this.#world.disks.writers.has(move.guest)) await this.#access.allocate();
     if (!this.#world.disks.canOpen(move.guest, node) || this.#volumes(move).some(({ replicaOf }) => !replicaOf))
       throw new QuorateError("StaleData", `${node} has no copy of ${move.guest}`);
@@ -228,14 +236,15 @@ export class MemoryMechanics implements Mechanics {
     await this.#access.change();
     for (const volume of this.#volumes(move)) {
       if (volume.incoming === undefined) continue;
-      await this.#storage.activate(volume.id, volume.guest);
+      await this.#storageOf(volume.id).activate(volume.id, volume.guest);
       Object.assign(volume, { content: volume.incoming.content, stamp: stampOf(volume), incoming: undefined });
     }
   }
 
   /** An agent that has not read its Cluster knows no storage. A real machine runs on its open disks meanwhile. */
-  get #storage(): StorageDriver {
-    return this.#options.storages.of(STORAGE) ?? new MemoryStorage(this.#access);
+  #storageOf(id: VolumeId): StorageDriver {
+    const { storage } = this.#world.disks.at(this.#options.node).poolOf(id);
+    return this.#options.storages.of(storage) ?? new MemoryStorage(this.#access.on(storage));
   }
 
   #resume({ guest }: Move): void {
@@ -274,7 +283,8 @@ export class MemoryMechanics implements Mechanics {
   }
 
   #volumes({ guest }: Move): Volume[] {
-    return (this.#world.disks.writers.get(guest)?.volumes ?? []).flatMap((id) => this.#access.pool.find(id) ?? []);
+    const { disks } = this.#world;
+    return (disks.writers.get(guest)?.volumes ?? []).flatMap((id) => disks.at(this.#options.node).find(id) ?? []);
   }
 
   /** An agent that a fault kills here goes no further. */

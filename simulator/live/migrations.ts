@@ -40,16 +40,17 @@ export class Migrations {
   #waiting: Op[] = [];
   #repairs = 0;
 
-  /** @returns false when the operation is not `migration.at` */
+  /** @returns false when the operation is neither `migration.at` nor `volume.at` */
   operate(op: Op): boolean {
     if (op.op === "repair") [this.#waiting, this.#repairs] = [[], this.#repairs + 1];
-    if (op.op === "migration.at") this.#waiting.push(op);
-    return op.op === "migration.at";
+    const waits = op.op === "migration.at" || op.op === "volume.at";
+    if (waits) this.#waiting.push(op);
+    return waits;
   }
 
   /** Lets the faults strike that wait for this step. */
-  reached(step: Step, { source, target }: Move): void {
-    const due = this.#waiting.filter((op) => op.step === step);
+  reached(step: string, { source, target }: Pick<Move, "source" | "target">, name = "migration.at"): void {
+    const due = this.#waiting.filter((op) => op.op === name && op.step === step);
     this.#waiting = this.#waiting.filter((op) => !due.includes(op));
     const repairs = this.#repairs;
     const cast = (ops: unknown = []) =>

@@ -18,6 +18,7 @@ import type { KubeObject } from "../../kube/index.ts";
 import type { StoreWrite } from "../api/memory-api.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
+import { isMoving } from "../storage-moves/move-rules.ts";
 
 export type OperationKind =
   | "replication"
@@ -30,6 +31,7 @@ export type OperationKind =
   | "backup-restore"
   | "drill"
   | "volume-change"
+  | "volume-move"
   | "start"
   | "stop";
 
@@ -119,6 +121,7 @@ export class Activity {
     else if (state === "RequestStop" && runs) kinds.push("stop");
     if ((state === "Migrate" || state === "Relocate") && !kinds.includes("migration")) kinds.push("migration");
     if (this.#changesVolumes(object)) kinds.push("volume-change");
+    if (isMoving(object)) kinds.push("volume-move");
     return kinds;
   }
 
@@ -132,7 +135,7 @@ export class Activity {
   #changesVolumes({ spec: { volumes = [] }, status }: Guest): boolean {
     const { vmid = 0, nodeName, volumes: used = [] } = status ?? {};
     if (nodeName === undefined || used.length === 0) return false;
-    const pool = this.#world.disks.pool(nodeName);
+    const pool = this.#world.disks.at(nodeName);
     const isSmaller = ({ name: volume, size }: (typeof volumes)[number]) =>
       (pool.find({ vmid, volume })?.sizeBytes ?? Infinity) < bytesOf(size);
     return used.length !== volumes.length || volumes.some(isSmaller);

@@ -2,24 +2,25 @@ import { PATHS } from "../../agent/runtime/index.ts";
 import { BACKUP_IN_USE_LABEL, BACKUPS, DRILL_LABEL, GUEST_SNAPSHOTS, GUESTS, type Guest } from "../../crds/index.ts";
 import { OPEN } from "../disks/memory-snapshots.ts";
 import type { Stage } from "../stage.ts";
+import { leftOfMoves } from "../storage-moves/move-rules.ts";
 
 export interface Leak {
   readonly node: string | undefined;
   readonly what: string;
 }
 
-const TEMPORARY = [`${PATHS.backups}/staging`, PATHS.scratch];
+const TEMPORARY = [`${PATHS.backups}/staging`, PATHS.scratch, PATHS.volumeMoves];
 
 /** What operations hold only while they last. When all have ended, none of it may be left. */
-export function leaksOf(world: Stage): Leak[] {
+export function leaksOf(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
   const { api, disks, guests, nodes } = world;
   const all = api.all(GUESTS);
   const onHosts = [...nodes].flatMap(([node, { disk }]) => {
-    const { clones, volumes } = disks.pool(node);
+    const pools = disks.poolsOf(node);
     const isKnown = (vmid: number) => disks.writerOf(vmid, node) || all.some(({ status }) => status?.vmid === vmid);
     return [
-      ...[...clones.keys()].filter((name) => name.startsWith(OPEN)),
-      ...[...volumes].flatMap(([name, { id }]) => (isKnown(id.vmid) ? [] : name)),
+      ...pools.flatMap(({ clones }) => [...clones.keys()]).filter((name) => name.includes(OPEN)),
+      ...pools.flatMap(({ volumes }) => [...volumes]).flatMap(([name, { id }]) => (isKnown(id.vmid) ? [] : name)),
       ...[...guests.runningOn(node)].filter((name) => name.startsWith("drill-")),
       ...TEMPORARY.filter((folder) => disk.below(folder).size > 0),
     ].map((what) => ({ node, what }));
@@ -32,19 +33,19 @@ export function leaksOf(world: Stage): Leak[] {
       ...unusedSnapshots(guest, world),
     ].map((what) => ({ node: status?.nodeName, what }));
   });
-  return [...onHosts, ...ofGuests];
+  return [...onHosts, ...ofGuests, ...(world.scenario.cluster.movesVolumes ? leftOfMoves(world, lacksData) : [])];
 }
 
 /** Snapshots of users and backups on the guest's own disks that no object names. A copy may keep them, and so may a clone. */
 function unusedSnapshots({ metadata, status }: Guest, world: Stage): string[] {
   const { api, disks } = world;
   if (status?.nodeName === undefined || !world.isPrimary(metadata.name)) return [];
-  const pool = disks.pool(status.nodeName);
+  const placed = disks.at(status.nodeName);
   const backups = api.all(BACKUPS).filter((each) => each.metadata.labels?.[BACKUP_IN_USE_LABEL] === "true");
   const used = new Set([...backups, ...api.all(GUEST_SNAPSHOTS)].map((each) => each.status?.snapshotName));
-  const origins = new Set(pool.clones.values());
   return (disks.writers.get(metadata.name)?.volumes ?? []).flatMap((id) => {
-    const { replicaOf, snapshots = [] } = pool.find(id) ?? {};
+    const { replicaOf, snapshots = [] } = placed.find(id) ?? {};
+    const origins = new Set(placed.poolOf(id).clones.values());
     const left = snapshots.filter((each) => /-(user|backup)-/.test(each.name) && !used.has(each.name));
     // The newest one that a node has is the base of the next run to it.
     const isNeeded = (each: (typeof left)[number]) => origins.has(each.id) || each.newestOn.length > 0;

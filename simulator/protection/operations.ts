@@ -6,7 +6,9 @@ import {
   FAILOVER_TESTS,
   GUEST_SNAPSHOTS,
   GUESTS,
+  type Guest,
   type GuestVolume,
+  placedVolumes,
   RESTORES,
 } from "../../crds/index.ts";
 import { type KubeApi, type KubeObject, type ResourceType, SECRETS } from "../../kube/index.ts";
@@ -82,6 +84,16 @@ const OPERATIONS: Readonly<Record<string, (op: Op, world: Stage) => void>> = {
   /** The last one, unless it is the only one. */
   "volume.remove": (op, world) =>
     editVolumes(op, world, (volumes) => volumes.slice(0, Math.max(1, volumes.length - 1))),
+  /** The volume `name`, or all, to `storage`. */
+  "volume.move": (op, world) =>
+    editVolumes(op, world, (volumes, { status }) => {
+      // The API server refuses it for a volume that the guest has not run with.
+      const isChosen = (name: string) =>
+        (op.name ?? name) === name && status?.volumes?.some((each) => each.name === name);
+      return volumes.map((volume) => (isChosen(volume.name) ? { ...volume, storageName: String(op.storage) } : volume));
+    }),
+  /** Cancels the moves that are not complete. */
+  "volume.revert": (op, world) => editVolumes(op, world, (_, guest) => [...placedVolumes(guest)]),
   /** It powers off from inside. */
   "guest.shutdown": (op, { guests, disks, nodes }) => {
     for (const node of guests.nodesOf(guestOf(op))) {
@@ -140,9 +152,13 @@ function deleteObject(op: Op, world: Stage, type: ResourceType<OfGuest>): void {
     world.time.after(op.seconds * 1000, () => create(world, type, { metadata, spec: object.spec }));
 }
 
-function editVolumes(op: Op, world: Stage, edit: (volumes: readonly GuestVolume[]) => GuestVolume[]): void {
-  const { volumes } = world.api.peek(GUESTS, { namespace: NAMESPACE, name: guestOf(op) })?.spec ?? {};
-  if (volumes !== undefined) change(world, GUESTS, guestOf(op), { spec: { volumes: edit(volumes) } });
+function editVolumes(
+  op: Op,
+  world: Stage,
+  edit: (volumes: readonly GuestVolume[], guest: Guest) => GuestVolume[],
+): void {
+  const guest = world.api.peek(GUESTS, { namespace: NAMESPACE, name: guestOf(op) });
+  if (guest?.spec.volumes) change(world, GUESTS, guestOf(op), { spec: { volumes: edit(guest.spec.volumes, guest) } });
 }
 
 /** The object that the operation names, or else the guest's newest one that fits. */

@@ -107,7 +107,7 @@ export class Results {
     const vmid = this.#world.disks.writers.get(spec.guestName)?.volumes[0]?.vmid;
     if (vmid === undefined || !this.#isSteady(node)) return;
     const data = volumes.flatMap(({ name: volume }) => {
-      const { snapshots = [] } = this.#world.disks.pool(node).find({ vmid, volume }) ?? {};
+      const { snapshots = [] } = this.#world.disks.at(node).find({ vmid, volume }) ?? {};
       return snapshots.flatMap(({ name, content }) => (name === snapshotName ? { id: { vmid, volume }, content } : []));
     });
     // The object of a snapshot that was found on the disks is newer than its data.
@@ -131,7 +131,7 @@ export class Results {
   #survivor(guest: string, record: Content): number {
     const { api, disks, nodes } = this.#world;
     const node = api.peek(GUESTS, { namespace: NAMESPACE, name: guest })?.status?.nodeName ?? "";
-    const held = nodes.has(node) ? disks.pool(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
+    const held = nodes.has(node) ? disks.at(node).startable(disks.writers.get(guest)?.volumes ?? []) : undefined;
     let survivor = record;
     while (held && survivor && !includes(held.content, survivor)) survivor = survivor.previous;
     return numberOf(survivor);
@@ -160,7 +160,7 @@ export class Results {
       return;
     this.#promised.set(guest, { ...restore, at: time.now });
     if (guest.newest !== restore.record || guests.nodesOf(name).length > 0) return;
-    if (disks.pool(node).startable(guest.volumes)?.content !== restore.record)
+    if (disks.at(node).startable(guest.volumes)?.content !== restore.record)
       this.#violated("status.restore-false", name, { node });
     // Its copies must get it, like the last writes before an orderly stop.
     this.#rules.stopped(guest, node);
@@ -200,7 +200,7 @@ export class Results {
   }
 
   #volumesOf({ spec, status }: Guest): Volume[] {
-    const pool = this.#world.disks.pool(status?.nodeName ?? "");
+    const pool = this.#world.disks.at(status?.nodeName ?? "");
     const source = this.#world.api.peek(GUESTS, { namespace: NAMESPACE, name: spec.source?.copyOf ?? "" });
     // A volume that was removed from the source before the clone was filled stays empty.
     const wasRemoved = ({ id, content }: Volume) =>

@@ -137,7 +137,7 @@ export class StandingStatus {
       const lacks = (node: string) =>
         this.#health.serves(node, 0) &&
         disks
-          .pool(node)
+          .at(node)
           .find(first)
           ?.snapshots.some((snapshot) => snapshot.name === status?.snapshotName) !== true;
       const untruth = { kind: "status.snapshot-gone", subject: spec.guestName, withinMs: DISKS_KNOWN_MS };
@@ -147,7 +147,7 @@ export class StandingStatus {
 
   /** The span of the writes that the guest would lose if it started there. Infinite without data. */
   #lacksMs({ volumes, newest }: Writer, node: string): number {
-    const data = this.#world.disks.pool(node).startable(volumes);
+    const data = this.#world.disks.at(node).startable(volumes);
     return data === undefined ? Infinity : missingSpan(data.content, newest);
   }
 

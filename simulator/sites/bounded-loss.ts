@@ -116,7 +116,7 @@ export class BoundedLoss {
   }
 
   #copies({ volumes }: Writer, { nodes }: Path) {
-    return nodes.map((node) => this.#sites.disks.pool(node).startable(volumes)?.content);
+    return nodes.map((node) => this.#sites.disks.at(node).startable(volumes)?.content);
   }
 
   #lagMs(guest: Writer, path: Path): number {

@@ -100,7 +100,7 @@ export class MirrorRules {
     if (phase !== "Active" || before?.status?.phase !== "Promoting" || guest === undefined) return;
     const holder = before.status.nodeNames?.[0] ?? node;
     if (holder === undefined) return;
-    const { content } = sites.disks.pool(holder).startable(guest.volumes) ?? {};
+    const { content } = sites.disks.at(holder).startable(guest.volumes) ?? {};
     // The administrator has accepted the loss.
     if (this.#seized.delete(name) || isUnplanned) guest.newest = content;
     if (content === guest.newest) return;

@@ -3,7 +3,7 @@ import { CLUSTER_PEERS, MIRRORS } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { create } from "../administration.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
-import { STORAGE } from "../disks/pool.ts";
+import { storagesOf } from "../disks/objects.ts";
 import type { World } from "../world.ts";
 import { mirroredGuests, type Sites, siteName } from "./sites.ts";
 
@@ -11,7 +11,7 @@ const POLL_MS = 500;
 
 /** Gives each site a ClusterPeer with the name of the other one. */
 export async function pair(sites: Sites): Promise<void> {
-  const storages = [{ from: STORAGE, to: STORAGE }];
+  const storages = storagesOf(sites.scenario).map(({ name }) => ({ from: name, to: name }));
   for (const cluster of sites.clusters.values()) {
     const name = siteName(sites.peerOf(cluster));
     const copies = sites.scenario.cluster.standbyCopies;

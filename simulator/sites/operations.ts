@@ -66,7 +66,7 @@ function withRoles(op: Op, sites: Sites): Op {
   const host = boundNode(primary, op.service) ?? primary.names[0];
   const others = primary.names.filter((node) => node !== host);
   const volumes = sites.disks.writers.get(op.service)?.volumes ?? [];
-  const copy = others.find((node) => sites.disks.pool(node).startable(volumes) !== undefined) ?? others[0] ?? host;
+  const copy = others.find((node) => sites.disks.at(node).startable(volumes) !== undefined) ?? others[0] ?? host;
   const roles: Readonly<Record<string, string | undefined>> = {
     host,
     copy,

@@ -22,6 +22,7 @@ export const OPERATIONS = [
   "Restore",
   "Drill",
   "VolumeChange",
+  "VolumeMove",
 ] as const;
 export type Operation = (typeof OPERATIONS)[number];
 export type Pair = `${Operation}+${Operation}`;
@@ -30,6 +31,8 @@ export type PairCounts = Partial<Record<Pair, number>>;
 /** Pairs that cannot overlap, with the reason. */
 const EXCLUDED: Partial<Record<Pair, string>> = {
   "Start+Stop": "a guest has one command at a time",
+  "Mirror+VolumeMove": "a mirrored guest is refused",
+  "Promotion+VolumeMove": "a mirrored guest is refused",
 };
 
 /** The pairs that can overlap. */
@@ -48,6 +51,7 @@ const ACTIVITIES: Readonly<Record<OperationKind, Operation>> = {
   "backup-restore": "Restore",
   drill: "Drill",
   "volume-change": "VolumeChange",
+  "volume-move": "VolumeMove",
 };
 
 /** Transfers begin and end without a write to an object. A shorter overlap with one may be missed. */

@@ -24,7 +24,7 @@ const freshAt = (site: Site) => findCondition(resourceAt(site), "Fresh");
 
 /** Seconds of writes that the copy on this node lacks. */
 function lag({ disks, writer }: TwoSites, node: string): number {
-  const found = disks.pool(node).startable(writer.volumes);
+  const found = disks.at(node).startable(writer.volumes);
   return found === undefined ? Infinity : missingSpan(found.content, writer.newest) / 1000;
 }
 
@@ -221,7 +221,7 @@ if (LONG)
       const seen = [];
       // The final sync takes no slot.
       await sites.until("the bulk of the migration", () => {
-        if (disks.pool("a3").startable(sites.writer.volumes) !== undefined) return true;
+        if (disks.at("a3").startable(sites.writer.volumes) !== undefined) return true;
         seen.push([...disks.transfers.streams].flatMap(({ from, to }) => (from === "a1" ? to : [])));
         return false;
       });

@@ -2,6 +2,7 @@
 import type { Motif, Timed } from "../motif.ts";
 import type { Random } from "../random.ts";
 import type { Op } from "../scenario.ts";
+import { randomMove } from "../storage-moves/random-storage-moves.ts";
 import { OPERATIONS, type Operation, type Pair } from "./overlaps.ts";
 
 /** What makes an operation happen. Its ops lack the guest's name. */
@@ -83,6 +84,14 @@ const RECIPES: Readonly<Record<Operation, (random: Random, seconds: number) => R
   VolumeChange: (random) => ({
     request: [{ op: random.pick(["volume.add", "volume.add", "volume.grow", "volume.remove"]) }],
   }),
+  VolumeMove: (random, seconds) => {
+    const slow = slowLink("$copy", seconds, { only_full: random.chance(0.7) });
+    return {
+      ...slow,
+      request: [randomMove(random)],
+      ends: [...slow.ends, ...random.some([{ op: "volume.revert" }], 0.2)],
+    };
+  },
 };
 
 /** The pair, and up to two more operations. */

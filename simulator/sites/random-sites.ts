@@ -1,5 +1,5 @@
 /** Random worlds with two sites and all features. Their histories mix overlapping operations, promotions and faults. */
-import type { Timed } from "../motif.ts";
+import type { Motif, Timed } from "../motif.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../random-world.ts";
 import { PAIRS, type PairCounts } from "./overlaps.ts";
@@ -38,20 +38,21 @@ export function randomSiteWorld(random: Random, seen: PairCounts, defect?: strin
     groups: {},
     rules: [],
     policy: { on_shutdown: random.pick(["conditional", "conditional", "freeze", "failover", "migrate"]) },
-    history: randomHistory(random, sites, Object.keys(services), seen),
+    history: randomHistory(random, sites, services, seen),
     ...(defect !== undefined && { defect }),
   };
 }
 
-/** The first two are mirrored. A third one may be mirrored too, or stay at its site. */
+/** The last one may stay at its site. The others are mirrored. */
 function randomServices(random: Random, sites: readonly string[][]): World["services"] {
-  const services = Array.from({ length: random.pick([2, 2, 2, 3]) }, (_, i) => {
+  const length = random.pick([2, 2, 2, 3]);
+  const services = Array.from({ length }, (_, i) => {
     const nodes = sites[i > 0 && random.chance(0.25) ? 1 : 0] ?? [];
     const node = random.pick(nodes);
     const others = nodes.filter((other) => other !== node);
     const targets = random.chance(0.25) ? others : [random.pick(others)];
     const schedule = () => (random.chance(0.9) ? { interval: random.pick([10, 20]) } : { schedule: "*/1" });
-    const [isMachine, isMirrored] = [random.chance(0.7), i < 2 || random.chance(0.4)];
+    const [isMachine, isMirrored] = [random.chance(0.7), i < length - 1 || random.chance(i < 2 ? 0.75 : 0.4)];
     const service = {
       node,
       want: "started",
@@ -69,10 +70,14 @@ function randomServices(random: Random, sites: readonly string[][]): World["serv
   return Object.fromEntries(services);
 }
 
-function randomHistory(random: Random, sites: readonly string[][], guests: string[], seen: PairCounts): Timed[] {
-  const shuffled = PAIRS.map((pair) => ({ pair, rank: (seen[pair] ?? 0) + random.between(0, 1) }));
+function randomHistory(random: Random, sites: readonly string[][], all: World["services"], seen: PairCounts): Timed[] {
+  const guests = Object.keys(all);
+  // Only their volumes can move to another storage.
+  const local = guests.filter((name) => all[name]?.mirror === undefined);
+  const pairs = PAIRS.filter((pair) => local.length > 0 || !pair.includes("VolumeMove"));
+  const shuffled = pairs.map((pair) => ({ pair, rank: (seen[pair] ?? 0) + random.between(0, 1) }));
   const rarest = shuffled.sort((a, b) => a.rank - b.rank).slice(0, RAREST);
-  const share = PAIRS.every((pair) => seen[pair]) ? 0.5 : 1;
+  const share = pairs.every((pair) => seen[pair]) ? 0.5 : 1;
   // Most of what happens hits one guest. All have a snapshot and a backup to restore.
   const subject = random.pick(guests);
   const history: Timed[] = guests.flatMap((service) =>
@@ -82,7 +87,10 @@ function randomHistory(random: Random, sites: readonly string[][], guests: strin
   for (let count = random.int(2, 5); count > 0; count -= 1) {
     const nodes = random.pick(sites);
     const services = [random.chance(0.8) ? subject : random.pick(guests)];
-    const overlap = () => overlapping(random.chance(share) ? random.pick(rarest).pair : random.pick(PAIRS));
+    const overlap = (): Motif => {
+      const pair = random.chance(share) ? random.pick(rarest).pair : random.pick(pairs);
+      return (given) => overlapping(pair)(pair.includes("VolumeMove") ? { ...given, services: local } : given);
+    };
     const scene = { random, nodes, services, at, node: () => random.pick(nodes) };
     const ops = random.chance(0.5) ? overlap()(scene) : random.pick(SITE_MOTIFS)(scene);
     // Virtual time is what costs, so another guest often has operations of its own meanwhile.

@@ -66,6 +66,7 @@ export class SiteWorld implements Sites {
     const { disks } = world;
     const rules = (node: string) => world.clusterOf(node).dataRules;
     disks.observer = {
+      storageOf: (id, node) => rules(node).storageOf(id, node),
       isSuperseded: ({ name }, node) => world.clusterOf(node).isAtPeer(name),
       starts: (guest, node) => {
         // With a history at each site, no rule on data can tell which records are the newest.

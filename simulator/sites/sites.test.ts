@@ -135,7 +135,7 @@ describe("two sites", () => {
     await sites.run(2);
     assert.equal(sites.runsAt, "a,b");
     assert.match(sites.violations.join(), /it runs on a1 and b1/);
-    const last = sites.disks.pool("a1").startable(sites.writer.volumes)?.content;
+    const last = sites.disks.at("a1").startable(sites.writer.volumes)?.content;
     sites.link.isUp = true;
     await sites.until(
       "the end of the divergence",
@@ -236,7 +236,7 @@ describe("two sites", () => {
     assert.deepEqual([back()?.status?.phase, b.record(GUEST)?.status?.phase], ["Running", "Promoting"]);
     sites.promote(b);
     await sites.until("the way back", () => a.record(GUEST)?.status?.phase === "Active");
-    assert.ok(includes(sites.disks.pool("a1").startable(sites.writer.volumes)?.content, sites.writer.newest));
+    assert.ok(includes(sites.disks.at("a1").startable(sites.writer.volumes)?.content, sites.writer.newest));
   });
 
   it("recover it at its site when its host is lost during the handover", async () => {
@@ -295,7 +295,7 @@ describe("two sites", () => {
       [a.record(GUEST), b.record(GUEST), isHeld(a), isHeld(b), sites.runsAt],
       [undefined, undefined, true, false, "b"],
     );
-    assert.ok(sites.disks.pool("a1").startable(sites.writer.volumes));
+    assert.ok(sites.disks.at("a1").startable(sites.writer.volumes));
     assert.deepEqual(sites.violations, []);
   });
 

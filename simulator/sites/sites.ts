@@ -67,7 +67,7 @@ export const BEHIND_PEER_MS = 300_000;
 export function newestOn({ disks }: World, guest: string, hosts: readonly string[]): number {
   const { volumes = [] } = disks.writers.get(guest) ?? {};
   return Math.max(
-    ...hosts.flatMap((node) => disks.pool(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
+    ...hosts.flatMap((node) => disks.at(node).startable(volumes) ?? []).map(({ content }) => content?.at ?? 0),
   );
 }
 

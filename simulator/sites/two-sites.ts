@@ -75,7 +75,7 @@ export class TwoSites {
       removed: nothing,
       loses: nothing,
       starts: ({ volumes, newest }, node) => {
-        const { content } = this.disks.pool(node).startable(volumes) ?? {};
+        const { content } = this.disks.at(node).startable(volumes) ?? {};
         this.starts.push({ node, hasAll: includes(content, newest) });
       },
       lacksDisks: (_, node) => this.#violated(`it writes to disks on ${node} that are not its own`),

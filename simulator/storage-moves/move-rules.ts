@@ -1,0 +1,86 @@
+/** The invariants of storage moves. See also `data-rules.ts`, which judges by the disks that count at each moment. */
+import { volumeName } from "../../agent/storage/index.ts";
+import {
+  findCondition,
+  GUESTS,
+  type Guest,
+  REPLICATION_JOBS,
+  VOLUMES_MOVED,
+  volumeMoves,
+  volumesOf,
+} from "../../crds/index.ts";
+import { NAMESPACE } from "../cluster-objects.ts";
+import type { Writer } from "../disks/disks.ts";
+import { contentsOf } from "../disks/pool.ts";
+import { isTorn } from "../disks/records.ts";
+import type { Leak } from "../protection/leaks.ts";
+import type { Stage } from "../stage.ts";
+
+/** Only a person ends these. */
+const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];
+
+/** Finds a job's copy that a failover could use, and that a storage move has made unusable. */
+export class UsableCopies {
+  readonly #world: Stage;
+  /** By job and target: the volumes with which it was usable at the last check. */
+  #usable = new Map<string, string>();
+
+  constructor(world: Stage) {
+    this.#world = world;
+  }
+
+  lost(): { guest: string; node: string }[] {
+    const { api, disks } = this.#world;
+    const before = this.#usable;
+    this.#usable = new Map();
+    return api.all(REPLICATION_JOBS).flatMap(({ metadata, spec: { guestName: guest }, status }) => {
+      const [writer, node] = [disks.writers.get(guest), status?.targetNodeName];
+      const object = api.peek(GUESTS, { namespace: NAMESPACE, name: guest });
+      if (!writer || !object || node === undefined || metadata.deletionTimestamp !== undefined) return [];
+      if (node === object.status?.nodeName || !this.#world.isPrimary(guest)) return [];
+      const key = `${metadata.uid} ${node} ${disks.emptied.get(node)}`;
+      const volumes = writer.volumes.map(({ volume }) => volume).join();
+      if (disks.at(node).startable(writer.volumes) === undefined)
+        return before.get(key) === volumes ? { guest, node } : [];
+      this.#usable.set(key, volumes);
+      return [];
+    });
+  }
+}
+
+export function isMoving(guest: Guest): boolean {
+  return volumeMoves(guest).length > 0 && !REFUSALS.includes(findCondition(guest, VOLUMES_MOVED)?.reason ?? "");
+}
+
+/** Moves that could have ended, and disks that ended ones have left. */
+export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean): Leak[] {
+  const { api, disks, guests } = world;
+  return [...disks.writers.values()].flatMap((writer) => {
+    const { name } = writer;
+    const guest = api.peek(GUESTS, { namespace: NAMESPACE, name });
+    const node = guest?.status?.nodeName;
+    if (guest === undefined || node === undefined || !world.isPrimary(name)) return [];
+    if (disks.at(node).startable(writer.volumes) === undefined || lacksData(name)) return [];
+    const { status, reason } = findCondition(guest, VOLUMES_MOVED) ?? {};
+    const waitsForStop = reason === "WaitingForStop" && guest.spec.machine === undefined && guests.runsOn(name, node);
+    if (isMoving(guest) && !waitsForStop) return [{ node, what: `storage move of ${name}: ${reason}` }];
+    const isStale = volumeMoves(guest).length === 0 && (status === "False" || guest.status?.volumeMoves?.length);
+    return [
+      ...(isStale ? [{ node, what: `status of the storage move of ${name}` }] : []),
+      ...strays(world, writer, guest),
+    ];
+  });
+}
+
+/** A complete disk on a former storage may stay on a host that has no other. */
+function strays({ disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
+  const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
+  return disks.pools.flatMap((pool) =>
+    ids.flatMap((id) => {
+      const [stray, valid] = [pool.find(id), disks.at(pool.node).find(id)];
+      if (!nodes.has(pool.node) || stray === undefined || stray === valid) return [];
+      if (valid === undefined && !contentsOf(stray).some(isTorn)) return [];
+      return { node: pool.node, what: `${volumeName(id)} on ${pool.storage}` };
+    }),
+  );
+}
