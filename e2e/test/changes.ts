@@ -6,11 +6,17 @@ import { filesOf, type Topic } from "./topics.ts";
 
 /** Every test depends on these. */
 const EVERYWHERE = ["package.json", "package-lock.json"];
-/** A quoted relative path of a source file: an import, or a worker. */
-const SOURCE_PATH = /"(\.\.?\/[^"]+\.ts)"/g;
+/** A quoted path of a source file: an import, a worker or a program. It starts at the file's folder, or at the root. */
+const SOURCE_PATH = /"([\w./-]+\.ts)"/g;
 /** A file with such a path starts the product as a program, so its imports do not show what it tests. */
 const STARTS_PRODUCT = /["/]bin\/(main\.ts|quorate|kubectl-quorate)/;
 const PRODUCT = ["bin/main.ts", "charts/quorate/generate.ts", "image/command.ts"];
+/** Files that a source finds by a pattern, so that their names are not in its text. */
+const UNNAMED: readonly { readonly source: string; readonly uses: RegExp }[] = [
+  { source: "plugin/ui/files.ts", uses: /^plugin\/ui\/page\// },
+  { source: "crds/surface.api.test.ts", uses: /^examples\// },
+  { source: "lab/installed/installed.ts", uses: /^examples\// },
+];
 
 const texts = new Map<string, string>();
 
@@ -29,6 +35,7 @@ export function changedSince(revision: string): string[] {
 export function isTouched(topic: Topic, changed: readonly string[]): boolean {
   const sources = [...sourcesOf(filesOf(topic))];
   return changed.some((file) => {
+    if (UNNAMED.some(({ source, uses }) => uses.test(file) && sources.includes(source))) return true;
     if (file.endsWith(".ts")) return sources.includes(file);
     if (EVERYWHERE.includes(file) || sources.some((source) => textOf(source).includes(nameOf(file)))) return true;
     // Data may be found by a listing, and belong to the nearest code. Tests name the pages and models that they read.
@@ -45,7 +52,10 @@ function sourcesOf(tests: readonly string[]): Set<string> {
   const found = new Set(tests);
   for (const file of found) {
     const text = textOf(file);
-    for (const [, path = ""] of text.matchAll(SOURCE_PATH)) found.add(join(dirname(file), path));
+    for (const [, path = ""] of text.matchAll(SOURCE_PATH)) {
+      const beside = join(dirname(file), path);
+      found.add(path.startsWith(".") || textOf(beside) !== "" ? beside : path);
+    }
     if (file.endsWith(".lab.test.ts") || STARTS_PRODUCT.test(text)) for (const entry of PRODUCT) found.add(entry);
   }
   return found;

@@ -15,6 +15,21 @@ test("a change touches the topics that import, start or read the file", () => {
   assert.deepEqual(touched("CONTRIBUTING.md"), []);
 });
 
+test("a change touches the topics that start or serve the file without importing it", () => {
+  for (const [file, topic] of [
+    ["lab/forwarder.ts", "live"],
+    ["e2e/picture.ts", "ui"],
+    ["plugin/ui/page/dialog.ts", "ui"],
+    ["agent/replication/testing/run-in-process.ts", "replication"],
+    ["agent/backups/testing/shares-play.ts", "backup-shares"],
+    ["examples/drills/weekly.yaml", "api"],
+    ["examples/drills/weekly.yaml", "backups"],
+  ]) {
+    assert.ok(isTouched(TOPICS[topic], [file]), `${file} touches ${topic}`);
+    assert.ok(!isTouched(TOPICS.model, [file]), `${file} does not touch model`);
+  }
+});
+
 test("only a run without failures, and with a test that ran, has passed and gives the usual minutes", () => {
   const run = (revision, minutes, ...outcomes) =>
     runOf(
