@@ -12,7 +12,7 @@ export { ensureHostPackages } from "./packages.ts";
 export { whyNoLab } from "./requirements.ts";
 export { type RunOptions, type RunResult, run } from "./run.ts";
 export { type Site, type SiteNames, type Sites, sitesDown, sitesUp } from "./sites.ts";
-export { labProcesses, tearDown } from "./tear-down.ts";
+export { labProcesses, labsHeldBy, tearDown } from "./tear-down.ts";
 export { type LabOptions, labUp } from "./up.ts";
 export { waitFor } from "./wait.ts";
 export { Wan, wanAddress } from "./wan.ts";

@@ -1,6 +1,7 @@
 import { removeControlPlane } from "../kube/testing/control-plane/index.ts";
+import { processLives } from "../tools/index.ts";
 import { LabCgroups } from "./cgroups.ts";
-import { controlPlaneName, forgetLab, hostNames, labExists, MAX_HOSTS, readRecord } from "./state.ts";
+import { controlPlaneName, forgetLab, hostNames, labExists, listLabs, MAX_HOSTS, readRecord } from "./state.ts";
 
 /**
  * Ends every process of a lab and removes what it left: control groups, files. Its namespaces, interfaces and mounts end
@@ -19,4 +20,12 @@ export async function tearDown(name: string): Promise<boolean> {
 /** The ids of all processes that belong to a lab, dead or alive: hosts, control plane, watchdogs. */
 export function labProcesses(name: string): number[] {
   return new LabCgroups(name).processes();
+}
+
+/** The labs whose namespaces are held by one of these processes. */
+export function labsHeldBy(pids: readonly number[]): string[] {
+  return listLabs().filter((name) => {
+    const holder = readRecord(name)?.holder;
+    return holder !== undefined && pids.includes(holder.pid) && processLives(holder);
+  });
 }

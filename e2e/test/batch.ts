@@ -5,6 +5,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, write
 import { setPriority } from "node:os";
 import { join, relative } from "node:path";
 import { ROOT } from "./files.ts";
+import { RUN_MARK, unlessInterrupted } from "./interrupt.ts";
 
 export interface Batch {
   readonly name: string;
@@ -42,6 +43,7 @@ const BACKGROUND_NICE = 10;
 
 export async function runBatch(batch: Batch): Promise<BatchResult> {
   const { name, files, concurrency, env, isQuiet = false, isBackground = false } = batch;
+  await unlessInterrupted();
   const started = Date.now();
   const [text, out, costs] = [emptyFile(`${name}.txt`), emptyFile(`${name}.jsonl`), emptyFile(`${name}.costs.jsonl`)];
   if (files.length === 0) return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [] };
@@ -66,11 +68,18 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
       stdio: ["ignore", log, log],
       detached: isBackground,
       // Hundreds of processes load the same sources.
-      env: { ...process.env, ...env, QUORATE_COSTS: costs, NODE_COMPILE_CACHE: join(ROOT, "build/compiled") },
+      env: {
+        ...process.env,
+        ...env,
+        ...RUN_MARK,
+        QUORATE_COSTS: costs,
+        NODE_COMPILE_CACHE: join(ROOT, "build/compiled"),
+      },
     },
   );
   if (isBackground) yieldProcessors(child);
   const [status] = (await once(child, "exit")) as [number | null];
+  await unlessInterrupted();
   if (typeof log === "number") {
     closeSync(log);
     console.log(`\n=== ${name} tests\n${readFileSync(text, "utf8")}`);
@@ -120,7 +129,6 @@ function yieldProcessors({ pid }: ChildProcess): void {
       // It has ended.
     }
   });
-  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(1));
 }
 
 function emptyFile(name: string): string {

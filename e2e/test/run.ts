@@ -12,6 +12,7 @@ import { bundled } from "./bundles.ts";
 import { changedSince, isTouched } from "./changes.ts";
 import { TEST_FILES } from "./files.ts";
 import { HISTORY, lastRun, readHistory, recordRun, runOf, tableOf, testedRevision, usualMinutes } from "./history.ts";
+import { stopOnSignal } from "./interrupt.ts";
 import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
 import { filesOf, TOPICS, type Topic, topicsNamed } from "./topics.ts";
 
@@ -103,6 +104,7 @@ function runTiers(words: readonly string[]): Promise<BatchResult[]> {
 async function withEquipment<T>(files: readonly string[], work: () => Promise<T>): Promise<T> {
   if (files.map(tierOf).some((tier) => tier !== "unit" && tier !== "api")) await ensureHostPackages();
   const closePool = openPool();
+  stopOnSignal(closePool);
   return work().finally(closePool);
 }
 

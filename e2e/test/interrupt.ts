@@ -1,0 +1,72 @@
+/**
+ * Stops everything that the tests started when the runner is interrupted. Passing the signal on is not enough: test
+ * processes survive SIGTERM, and labs and API servers detach themselves.
+ */
+import { randomUUID } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
+import { labsHeldBy, tearDown, waitFor } from "../../lab/index.ts";
+
+const MARK = `TEST_RUN_${randomUUID().replaceAll("-", "")}`;
+/** The environment that marks a process, and all that it starts, as part of this run. */
+export const RUN_MARK = { [MARK]: "1" };
+
+let stopping: Promise<never> | undefined;
+
+/** @param finish runs when the processes are gone, before this one exits with 128 plus the signal's number */
+export function stopOnSignal(finish: () => Promise<void>): void {
+  const stop = async (signal: "SIGINT" | "SIGTERM" | "SIGHUP") => {
+    await stopProcesses().catch((error) => console.error(`some tests were not stopped: ${error}`));
+    await finish();
+    console.log(`interrupted by ${signal}`);
+    process.exit(128 + constants.signals[signal]);
+  };
+  // Not `once`: make passes on a signal that its whole process group has received.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => {
+      stopping ??= stop(signal);
+    });
+}
+
+/** Never resolves after an interrupt, so that no test starts, and no killed test is recorded as a failure. */
+export async function unlessInterrupted(): Promise<void> {
+  await stopping;
+}
+
+async function stopProcesses(): Promise<void> {
+  const pids = ownProcesses();
+  const labs = labsHeldBy(pids);
+  kill(pids);
+  // The hosts of a lab have their own environment, and may be frozen.
+  for (const name of labs) await tearDown(name);
+  await waitFor(() => kill(ownProcesses()) === 0, 30_000, "the processes of the tests to end");
+}
+
+/** Those with the mark, and their descendants, which may have replaced their environment. */
+function ownProcesses(): number[] {
+  const all = readdirSync("/proc").map(Number).filter(Number.isInteger);
+  const children = Map.groupBy(all, (pid) => Number(/^PPid:\s*(\d+)/m.exec(readProc(pid, "status"))?.[1]));
+  const own = new Set(all.filter((pid) => readProc(pid, "environ").includes(`${MARK}=`)));
+  for (const pid of own) for (const child of children.get(pid) ?? []) own.add(child);
+  return [...own];
+}
+
+function kill(pids: readonly number[]): number {
+  for (const pid of pids) {
+    try {
+      process.kill(pid, "SIGKILL");
+    } catch {
+      // It has ended.
+    }
+  }
+  return pids.length;
+}
+
+/** Empty if the process has ended, or belongs to another user. */
+function readProc(pid: number, file: string): string {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, "latin1");
+  } catch {
+    return "";
+  }
+}
