@@ -118,7 +118,7 @@ describe("a run", { skip }, () => {
   });
 
   test("neither sends nor keeps snapshots between which the guest went on, and tries three times", {
-    skip: underTest.isKernelZfs && "its snapshots are atomic",
+    skip: underTest.isKernelZfs && "not applicable: its snapshots are atomic",
   }, async () => {
     let slow = 5;
     const quiesce = async () => async () => {

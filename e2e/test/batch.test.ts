@@ -82,3 +82,16 @@ test("an interrupt removes the labs of the tests and no others", { skip: whyNoLa
   await exit;
   assert.deepEqual(labs(), ["other"]);
 });
+
+test("a skipped suite is counted, with its reason", async (t) => {
+  const { output } = runner(
+    t,
+    `import { describe, it } from "node:test";
+    describe("runs", { skip: false }, () => it("one", () => {}));
+    describe("a lab", { skip: "needs root" }, () => it("two", () => {}));`,
+  );
+  assert.deepEqual(JSON.parse((await output).trim().split("\n").at(-1)), [
+    ["one", "passed", ""],
+    ["a lab", "skipped", "needs root"],
+  ]);
+});

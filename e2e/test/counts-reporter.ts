@@ -1,7 +1,7 @@
 import type { TestEvent } from "node:test/reporters";
 
 /**
- * A node:test reporter that writes one JSON line for each finished test (and suite whose set-up failed): its name, file and outcome.
+ * A node:test reporter that writes one JSON line for each finished test (and suite that was skipped, or whose set-up failed): its name, file and outcome.
  * The runner adds them up over all tiers, so that the closing line counts what was really run. Each has its time.
  * A test that was skipped or failed has the reason.
  */
@@ -11,7 +11,8 @@ export default async function* countsReporter(source: AsyncIterable<TestEvent>):
     const data = event.data;
     // Its tests only say that they were cancelled. The reason is with the suite.
     const isHookFailure = event.type === "test:fail" && failureOf(event.data.details) === "hookFailed";
-    if (data.details.type === "suite" && !isHookFailure) continue;
+    // The tests of a skipped suite are not reported at all.
+    if (data.details.type === "suite" && !isHookFailure && data.skip === undefined) continue;
     // A file that could not be loaded is reported as a failed test named after the file: it counts as one failure.
     const outcome =
       data.skip !== undefined || data.todo !== undefined ? "skipped" : event.type === "test:pass" ? "passed" : "failed";

@@ -15,6 +15,8 @@ export interface TopicRun {
 }
 
 export const HISTORY = "build/tests/topics.jsonl";
+/** Begins the reason for a skip that no machine could avoid. */
+const NOT_APPLICABLE = "not applicable:";
 
 /** The commit. Uncommitted changes, and variables such as QUORATE_ROUNDS, add their hash to it. */
 export function testedRevision(): string {
@@ -40,10 +42,10 @@ export function recordRun(run: TopicRun): void {
   appendFileSync(join(ROOT, HISTORY), `${JSON.stringify(run)}\n`);
 }
 
-/** A topic whose tests were all skipped has not passed. */
+/** A topic with a skipped test has not passed, unless that test does not apply to the topic's storage. */
 export function runOf(topic: string, revision: string, rows: readonly Row[], seconds: number): TopicRun {
-  const has = (wanted: Row["outcome"]) => rows.some(({ outcome }) => outcome === wanted);
-  const hasPassed = has("passed") && !has("failed");
+  const applicable = rows.filter(({ outcome, reason }) => outcome !== "skipped" || !reason?.startsWith(NOT_APPLICABLE));
+  const hasPassed = applicable.length > 0 && applicable.every(({ outcome }) => outcome === "passed");
   return { topic, revision, minutes: Math.ceil(seconds / 60), hasPassed, counts: countsOf(rows) };
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isTouched } from "./changes.ts";
-import { lastRun, runOf, usualMinutes } from "./history.ts";
+import { runOf } from "./history.ts";
 import { TOPICS } from "./topics.ts";
 
 test("a change touches the topics that import, start or read the file", () => {
@@ -30,18 +30,17 @@ test("a change touches the topics that start or serve the file without importing
   }
 });
 
-test("only a run without failures, and with a test that ran, has passed and gives the usual minutes", () => {
-  const run = (revision, minutes, ...outcomes) =>
-    runOf(
-      "live",
-      revision,
-      outcomes.map((outcome) => ({ outcome })),
-      minutes * 60,
-    );
-  const history = [run("a", 9, "passed", "skipped"), run("b", 1, "passed", "failed"), run("c", 1, "skipped")];
-  assert.deepEqual(
-    ["a", "b", "c", "d"].map((revision) => lastRun(history, "live", revision)?.hasPassed),
-    [true, false, false, undefined],
-  );
-  assert.deepEqual([usualMinutes(history, "live"), usualMinutes(history, "soak")], [9, undefined]);
+test("a topic has passed only if each test that applies to it has passed", () => {
+  const [passed, failed, skipped] = ["passed", "failed", "skipped"].map((outcome) => ({ outcome }));
+  const notApplicable = { ...skipped, reason: "not applicable: only ZFS can show this" };
+  const hasPassed = (...rows) => runOf("live", "a", rows, 60).hasPassed;
+  assert.ok(hasPassed(passed) && hasPassed(passed, notApplicable));
+  for (const rows of [
+    [],
+    [notApplicable],
+    [passed, failed],
+    [passed, skipped],
+    [passed, { ...skipped, reason: "needs root" }],
+  ])
+    assert.ok(!hasPassed(...rows), JSON.stringify(rows));
 });

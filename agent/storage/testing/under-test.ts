@@ -30,10 +30,10 @@ export const underTest = { name, ...STORAGES[name] };
 
 /** Options of tests, by what they need. */
 export const anyStorage = { skip: underTest.missing };
-export const anyZfs = { skip: underTest.missing || (name === "btrfs" && "only ZFS can show this") };
-export const zfsFiles = { skip: anyZfs.skip || (name === "zvol" && "a zvol is not mounted") };
+export const anyZfs = { skip: underTest.missing || (name === "btrfs" && "not applicable: only ZFS can show this") };
+export const zfsFiles = { skip: anyZfs.skip || (name === "zvol" && "not applicable: a zvol is not mounted") };
 export const kernelZfs = {
-  skip: underTest.missing || (!underTest.isKernelZfs && "needs ZFS in the kernel: make test-long"),
+  skip: underTest.missing || (!underTest.isKernelZfs && "not applicable: needs ZFS in the kernel"),
 };
 
 /** @param reach a process in the host's namespaces, or the arguments of `ssh`. Over ssh there are only commands and plain files */
