@@ -1,5 +1,5 @@
 # The front door. `make demo` shows a failover on this machine; `make test` passes the tests. Both set up what they need.
-.PHONY: help deps demo picture test test-unit test-api test-host test-lab test-long test-topics test-storages lint format generate bench search image dist model clean
+.PHONY: help deps demo picture test test-unit test-api test-host test-lab test-long test-topics test-minutes test-storages lint format generate bench search image dist model clean
 
 NODE := node_modules/.bin/node --disable-warning=ExperimentalWarning
 
@@ -7,7 +7,7 @@ help:
 	@echo 'make demo      real Kubernetes nodes with corosync and ZFS on this machine, and the failover of a Debian (HOSTS=2: a pair, with an outside vote; SITES=2: a promotion at a second site; IMAGE_URL=: a published image)'
 	@echo 'make picture   docs/ui.png, from the lab that the demo has left up'
 	@echo 'make test      the tests, within 20 minutes (test-unit, test-api, model, test-host, test-lab: one tier)'
-	@echo 'make test-long TOPIC=name: the long tests of a topic, within 25 minutes (make test-topics lists them; without TOPIC: all that have not passed on this commit; CHANGED=REV: those that a change touches)'
+	@echo 'make test-long TOPIC=name: the long tests of a topic (make test-topics lists them with their minutes, and make test-minutes records those; without TOPIC: all that have not passed on this commit; CHANGED=REV: those that a change touches)'
 	@echo 'make lint      types, format, lint, dead code, the rules of the house'
 	@echo 'make generate  what is generated from crds/: types, reference, the CRDs of the chart'
 	@echo 'make image     the container image, as an OCI archive'
@@ -42,6 +42,9 @@ test-long: deps
 
 test-topics: deps
 	@$(NODE) e2e/test/run.ts --topics
+
+test-minutes: deps
+	$(NODE) e2e/test/run.ts --minutes
 
 # Replication on the storages that `make test` leaves out.
 STORAGES ?= btrfs zfs zvol

@@ -27,6 +27,7 @@ export interface Row {
 export interface BatchResult {
   readonly rows: readonly Row[];
   readonly summary: readonly string[];
+  readonly seconds: number;
 }
 
 interface Cost {
@@ -46,7 +47,8 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
   await unlessInterrupted();
   const started = Date.now();
   const [text, out, costs] = [emptyFile(`${name}.txt`), emptyFile(`${name}.jsonl`), emptyFile(`${name}.costs.jsonl`)];
-  if (files.length === 0) return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [] };
+  if (files.length === 0)
+    return { rows: [{ name, outcome: "failed", reason: "it has no test" }], summary: [], seconds: 0 };
   if (!isQuiet) console.log(`\n=== ${name} tests`);
   const log = isQuiet ? openSync(text, "w") : "inherit";
   const child = spawn(
@@ -87,7 +89,8 @@ export async function runBatch(batch: Batch): Promise<BatchResult> {
   const rows = readLines<Row>(out);
   if ((status !== 0 || rows.length === 0) && !rows.some(({ outcome }) => outcome === "failed"))
     rows.push({ name, outcome: "failed", reason: `node --test ended with ${status} after ${rows.length} tests` });
-  return { rows, summary: summaryOf(name, rows, readLines<Cost>(costs), (Date.now() - started) / 1000) };
+  const seconds = (Date.now() - started) / 1000;
+  return { rows, summary: summaryOf(name, rows, readLines<Cost>(costs), seconds), seconds };
 }
 
 export function countsOf(rows: readonly Row[]): string {

@@ -28,8 +28,8 @@ function textOf(file: string): string {
 
 /** With uncommitted and new files. @throws Error git does not know the revision */
 export function changedSince(revision: string): string[] {
-  const tracked = git("diff", "--name-only", "--no-renames", "-z", "--end-of-options", revision, "--");
-  return (tracked + git("ls-files", "--others", "--exclude-standard", "-z")).split("\0").filter(Boolean);
+  const tracked = git(["diff", "--name-only", "--no-renames", "-z", "--end-of-options", revision, "--"]);
+  return (tracked + git(["ls-files", "--others", "--exclude-standard", "-z"])).split("\0").filter(Boolean);
 }
 
 export function isTouched(topic: Topic, changed: readonly string[]): boolean {

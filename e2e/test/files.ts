@@ -14,6 +14,6 @@ export function testFilesWith(text: RegExp): string[] {
   return TEST_FILES.filter((file) => text.test(readFileSync(join(ROOT, file), "utf8")));
 }
 
-export function git(...args: string[]): string {
-  return execFileSync("git", args, { cwd: ROOT, encoding: "utf8", stdio: "pipe", maxBuffer: 2 ** 30 });
+export function git(args: readonly string[], cwd = ROOT): string {
+  return execFileSync("git", args, { cwd, encoding: "utf8", stdio: "pipe", maxBuffer: 2 ** 30 });
 }

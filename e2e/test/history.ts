@@ -11,6 +11,8 @@ export interface TopicRun {
   readonly revision: string;
   readonly minutes: number;
   readonly hasPassed: boolean;
+  /** A run with skipped tests may have neither passed nor failed. */
+  readonly hasFailed: boolean;
   readonly counts: string;
 }
 
@@ -19,18 +21,22 @@ export const HISTORY = "build/tests/topics.jsonl";
 const NOT_APPLICABLE = "not applicable:";
 
 /** The commit. Uncommitted changes, and variables such as QUORATE_ROUNDS, add their hash to it. */
-export function testedRevision(): string {
+export function testedRevision(env: NodeJS.ProcessEnv, root = ROOT): string {
   // Without git, a run cannot be compared with any other.
-  if (!existsSync(join(ROOT, ".git"))) return `${Date.now()}`;
-  const untracked = git("ls-files", "--others", "--exclude-standard", "-z").split("\0").filter(Boolean);
-  const variables = Object.entries(process.env).filter(([name]) => /^(QUORATE_|SEED$)/.test(name));
+  if (!existsSync(join(root, ".git"))) return `unknown+${process.pid}-${performance.timeOrigin.toFixed()}`;
+  const untracked = git(["ls-files", "--others", "--exclude-standard", "-z"], root).split("\0").filter(Boolean);
+  const variables = Object.entries(env).filter(([name]) => /^(QUORATE_|SEED$)/.test(name));
   const changes = [
-    git("diff", "--binary", "HEAD"),
-    ...untracked.map((file) => git("hash-object", "--", file)),
+    git(["diff", "--binary", "HEAD"], root),
+    ...untracked.map((file) => file + git(["hash-object", "--", file], root)),
     ...variables.sort(),
   ].join("");
-  const commit = git("rev-parse", "--short=8", "HEAD").trim();
+  const commit = git(["rev-parse", "--short=8", "HEAD"], root).trim();
   return changes === "" ? commit : `${commit}+${createHash("sha256").update(changes).digest("hex").slice(0, 6)}`;
+}
+
+export function isPlainCommit(revision: string): boolean {
+  return !revision.includes("+");
 }
 
 export function readHistory(): TopicRun[] {
@@ -46,25 +52,6 @@ export function recordRun(run: TopicRun): void {
 export function runOf(topic: string, revision: string, rows: readonly Row[], seconds: number): TopicRun {
   const applicable = rows.filter(({ outcome, reason }) => outcome !== "skipped" || !reason?.startsWith(NOT_APPLICABLE));
   const hasPassed = applicable.length > 0 && applicable.every(({ outcome }) => outcome === "passed");
-  return { topic, revision, minutes: Math.ceil(seconds / 60), hasPassed, counts: countsOf(rows) };
-}
-
-export function lastRun(history: readonly TopicRun[], topic: string, revision: string): TopicRun | undefined {
-  return history.findLast((run) => run.topic === topic && run.revision === revision);
-}
-
-/** The median of the runs that passed. */
-export function usualMinutes(history: readonly TopicRun[], topic: string): number | undefined {
-  const minutes = history.filter((run) => run.topic === topic && run.hasPassed).map((run) => run.minutes);
-  return minutes.sort((a, b) => a - b)[Math.floor(minutes.length / 2)];
-}
-
-export function tableOf(runs: readonly TopicRun[]): string {
-  const rows = runs.map(({ topic, revision, minutes, counts }) => [topic, revision, `${minutes}`, counts]);
-  return [["TOPIC", "COMMIT", "MINUTES", "RESULT"], ...rows]
-    .map(
-      ([topic = "", commit = "", minutes = "", result]) =>
-        `${topic.padEnd(20)}${commit.padEnd(17)}${minutes.padStart(7)}  ${result}`,
-    )
-    .join("\n");
+  const hasFailed = rows.some(({ outcome }) => outcome === "failed");
+  return { topic, revision, minutes: Math.ceil(seconds / 60), hasPassed, hasFailed, counts: countsOf(rows) };
 }

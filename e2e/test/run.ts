@@ -1,9 +1,11 @@
 /**
- * Runs the tests, and closes with `N passed, N failed, N skipped` over all of them. Exit status 1 when a test failed or a batch crashed.
+ * Runs the tests, and closes with `N passed, N failed, N skipped` over all of them. Exit status 1 when a test failed, a batch
+ * crashed, or a long topic is incomplete.
  *
  * usage: node e2e/test/run.ts [unit] [api] [model] [host] [lab]      the tiers of `make test` (default: all)
  *        node e2e/test/run.ts --long [--changed=REV] [TOPIC ...]     topics of `make test-long` (default: all)
  *        node e2e/test/run.ts --topics                               lists the topics
+ *        node e2e/test/run.ts --minutes                              records the measured minutes in minutes.json
  */
 import { openPool } from "../../kube/testing/control-plane/index.ts";
 import { ensureHostPackages } from "../../lab/index.ts";
@@ -11,10 +13,14 @@ import { type Batch, type BatchResult, countsOf, runBatch } from "./batch.ts";
 import { bundled } from "./bundles.ts";
 import { changedSince, isTouched } from "./changes.ts";
 import { TEST_FILES } from "./files.ts";
-import { HISTORY, lastRun, readHistory, recordRun, runOf, tableOf, testedRevision, usualMinutes } from "./history.ts";
+import { HISTORY, readHistory, recordRun, testedRevision } from "./history.ts";
 import { stopOnSignal } from "./interrupt.ts";
+import { passedRuns, runEach } from "./long.ts";
+import { topicsNamed } from "./merged.ts";
+import { type Minutes, readMinutes, usualMinutes, writeMinutes } from "./minutes.ts";
+import { listOfTopics, tableOf } from "./tables.ts";
 import { type Group, groupOf, isInMakeTest, TIERS, tierOf } from "./tiers.ts";
-import { filesOf, TOPICS, type Topic, topicsNamed } from "./topics.ts";
+import { filesOf, TOPICS, type Topic } from "./topics.ts";
 
 const CONCURRENCY: Readonly<Record<Group, number>> = { pure: 2, unit: 1, api: 3, model: 1, host: 2, lab: 1 };
 /** These have limits in real time. The lab has real watchdogs, so nothing of equal priority runs beside it. */
@@ -52,7 +58,7 @@ function lanesOfTiers(asked: readonly string[]): Lane[] {
 function topicsAsked(words: readonly string[]): [string, Topic][] {
   const asked = words.filter((word) => !word.startsWith(CHANGED));
   const unknown = asked.filter((word) => topicsNamed(word).length === 0);
-  if (unknown.length > 0) refuse(`no topic "${unknown.join(", ")}"; there are\n${listOfTopics()}`);
+  if (unknown.length > 0) refuse(`no topic "${unknown.join(", ")}"; there are\n${listOfTopics(minutes())}`);
   const names = (asked.length === 0 ? ["all"] : asked).flatMap(topicsNamed);
   const topics = Object.entries(TOPICS).filter(([name]) => names.includes(name));
   const since = words.find((word) => word.startsWith(CHANGED))?.slice(CHANGED.length);
@@ -66,56 +72,68 @@ function topicsAsked(words: readonly string[]): [string, Topic][] {
   return topics.filter(([, topic]) => isTouched(topic, changed));
 }
 
-/** A topic that is named always runs. Otherwise, those that have passed on this revision are left out. */
-async function runTopics(words: readonly string[]): Promise<BatchResult[]> {
-  const topics = topicsAsked(words);
-  const [revision, before] = [testedRevision(), readHistory()];
-  const resumes = words.every((word) => word.startsWith(CHANGED));
-  const due = topics.filter(([name]) => !(resumes && lastRun(before, name, revision)?.hasPassed));
-  if (topics.length === 0) console.log("the change touches no topic");
-  if (due.length < topics.length)
-    console.log(`${topics.length - due.length} topics have passed on ${revision}; to repeat them, remove ${HISTORY}`);
-  const results = await withEquipment(
-    due.flatMap(([, topic]) => filesOf(topic)),
-    async () => {
-      const ended: BatchResult[] = [];
-      for (const [name, topic] of due) {
-        const started = Date.now();
-        const env = { ...topic.env, QUORATE_LONG: "1" };
-        const result = await runBatch({ name: `long-${name}`, files: filesOf(topic), concurrency: 1, env });
-        recordRun(runOf(name, revision, result.rows, (Date.now() - started) / 1000));
-        ended.push(result);
-      }
-      return ended;
-    },
-  );
-  const history = readHistory();
-  const table = tableOf(topics.flatMap(([name]) => lastRun(history, name, revision) ?? []));
-  return [...results, { rows: [], summary: ["", table, ""] }];
+async function runTopics(words: readonly string[]): Promise<boolean> {
+  const topics = new Map(topicsAsked(words));
+  const names = [...topics.keys()];
+  // The pool adds a variable of its own later.
+  const settings = { ...process.env };
+  const revision = () => testedRevision(settings);
+  const runs = passedRuns(readHistory(), revision(), names, words);
+  if (names.length === 0) console.log("the change touches no topic");
+  if (runs.size > 0) console.log(`${runs.size} topics have passed on ${revision()}; to repeat them, remove ${HISTORY}`);
+  const batchOf = (name: string): Batch => {
+    const topic = topics.get(name) as Topic;
+    return { name: `long-${name}`, files: filesOf(topic), concurrency: 1, env: { ...topic.env, QUORATE_LONG: "1" } };
+  };
+  const due = names.filter((name) => !runs.has(name));
+  const table = () => [`\n${tableOf(names, runs)}\n`];
+  const work = () =>
+    runEach(due, {
+      revision,
+      run: (name) => runBatch(batchOf(name)),
+      record: (run) => {
+        recordRun(run);
+        runs.set(run.topic, run);
+      },
+    });
+  const files = due.flatMap((name) => batchOf(name).files);
+  report(await withEquipment(files, work, table), table());
+  return names.every((name) => runs.get(name)?.hasPassed);
 }
 
-function runTiers(words: readonly string[]): Promise<BatchResult[]> {
+async function runTiers(words: readonly string[]): Promise<boolean> {
   const lanes = lanesOfTiers(words);
   const files = lanes.flat(2).flatMap((batch) => batch.files);
-  return withEquipment(files, async () => (await Promise.all(lanes.map(runLane))).flat());
+  const ended = await withEquipment(files, async () => (await Promise.all(lanes.map(runLane))).flat());
+  report(ended);
+  return ended.every(({ rows }) => rows.every(({ outcome }) => outcome !== "failed"));
 }
 
-/** Provides the packages and API servers that these files need. */
-async function withEquipment<T>(files: readonly string[], work: () => Promise<T>): Promise<T> {
+/** Provides the packages and API servers that these files need. @param progress is printed after an interrupt */
+async function withEquipment<T>(
+  files: readonly string[],
+  work: () => Promise<T>,
+  progress = (): string[] => [],
+): Promise<T> {
   if (files.map(tierOf).some((tier) => tier !== "unit" && tier !== "api")) await ensureHostPackages();
   const closePool = openPool();
-  stopOnSignal(closePool);
+  stopOnSignal(async () => {
+    await closePool();
+    console.log(progress().join("\n"));
+  });
   return work().finally(closePool);
 }
 
-function listOfTopics(): string {
-  const history = readHistory();
-  return Object.entries(TOPICS)
-    .map(([name, { about }]) => {
-      const minutes = usualMinutes(history, name);
-      return `  ${name.padEnd(20)}${(minutes === undefined ? "" : `${minutes} min`).padStart(6)}  ${about}`;
-    })
-    .join("\n");
+function report(ended: readonly BatchResult[], table: readonly string[] = []): void {
+  const rows = ended.flatMap((result) => result.rows);
+  const problems = rows
+    .filter((row) => row.outcome !== "passed")
+    .map(({ outcome, name, reason }) => `${outcome.toUpperCase()} ${name}${reason === undefined ? "" : `: ${reason}`}`);
+  console.log(["", ...ended.flatMap(({ summary }) => summary), ...problems, ...table, countsOf(rows)].join("\n"));
+}
+
+function minutes(): Minutes {
+  return usualMinutes(readHistory(), readMinutes());
 }
 
 function refuse(message: string): never {
@@ -130,14 +148,6 @@ async function runLane(lane: Lane): Promise<BatchResult[]> {
 }
 
 const words = process.argv.slice(2);
-if (words[0] === "--topics") {
-  console.log(listOfTopics());
-  process.exit(0);
-}
-const ended = await (words[0] === "--long" ? runTopics(words.slice(1)) : runTiers(words));
-const rows = ended.flatMap((result) => result.rows);
-console.log(`\n${ended.flatMap(({ summary }) => summary).join("\n")}`);
-for (const { outcome, name, reason } of rows.filter((row) => row.outcome !== "passed"))
-  console.log(`${outcome.toUpperCase()} ${name}${reason === undefined ? "" : `: ${reason}`}`);
-console.log(countsOf(rows));
-process.exit(rows.some(({ outcome }) => outcome === "failed") ? 1 : 0);
+if (words[0] === "--topics") console.log(listOfTopics(minutes()));
+else if (words[0] === "--minutes") writeMinutes(minutes());
+else process.exit((await (words[0] === "--long" ? runTopics(words.slice(1)) : runTiers(words))) ? 0 : 1);

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TEST_FILES, testFilesWith } from "./files.ts";
+import { MERGED, topicsNamed } from "./merged.ts";
 import { isInMakeTest } from "./tiers.ts";
-import { filesOf, TOPICS, topicsNamed } from "./topics.ts";
+import { filesOf, TOPICS } from "./topics.ts";
 
 const inTopics = new Set(Object.values(TOPICS).flatMap(filesOf));
 
@@ -25,8 +26,17 @@ test("each file of a topic exists", () => {
 test("a word names a topic, a group of topics, or none", () => {
   assert.deepEqual(topicsNamed("btrfs"), ["btrfs"]);
   assert.ok(topicsNamed("zfs").includes("zfs-killed"));
+  assert.deepEqual(topicsNamed("live-lab"), ["live", "live-faults"]);
+  assert.deepEqual(topicsNamed("two"), ["two-sites", "two-hosts"]);
   assert.deepEqual(topicsNamed("all"), Object.keys(TOPICS));
   assert.deepEqual(topicsNamed("constructor"), []);
+});
+
+test("a merged topic hides no name, and its parts are topics that belong to no other", () => {
+  const parts = Object.values(MERGED).flatMap((merged) => merged.parts);
+  assert.equal(new Set(parts).size, parts.length);
+  for (const part of parts) assert.ok(Object.hasOwn(TOPICS, part), part);
+  for (const name of Object.keys(MERGED)) assert.ok(!Object.hasOwn(TOPICS, name), name);
 });
 
 test("property tests have a seed: that of lib/testing/properties.ts, or their own", () => {

@@ -153,12 +153,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: FILE_SYSTEMS,
   },
   "file-systems-btrfs": {
-    about: "the same on btrfs",
+    about: "the volumes of containers on btrfs",
     only: [...FILE_SYSTEMS, "agent/storage/btrfs/btrfs-confined.host.test.ts"],
     env: { QUORATE_STORAGE: "btrfs" },
   },
   "zvol-adoption": {
-    about: "the same with zvols, on ZFS in the kernel",
+    about: "zvols of Proxmox VE are adopted, on ZFS in the kernel",
     only: ADOPTION,
     env: { QUORATE_STORAGE: "zvol" },
   },
@@ -294,10 +294,4 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
 
 export function filesOf({ only = [], also = [] }: Topic): string[] {
   return [...only, ...also];
-}
-
-/** The topics of that name, or of that group: `zfs` is all that begin with `zfs-`. */
-export function topicsNamed(word: string): string[] {
-  if (Object.hasOwn(TOPICS, word)) return [word];
-  return Object.keys(TOPICS).filter((name) => word === "all" || name.startsWith(`${word}-`));
 }
