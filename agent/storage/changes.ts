@@ -27,7 +27,7 @@ const ofVolume = ({ vmid }: VolumeId): Change => ({ vmid });
 
 const DRIVER: Effects<StorageDriver> = {
   ...all(ofVolume, "ensureVolume", "activate", "destroy", "giveTo"),
-  ...all(null, "name", "type", "shared", "replication", "branches", "incoming", "snapshots"),
+  ...all(null, "liftQuota", "name", "type", "shared", "replication", "branches", "incoming", "snapshots"),
   ...all(null, "inspect", "examine", "list", "health", "space", "requireGuest", "grow", "deactivate"),
 };
 const REPLICATION: Effects<ReplicationStorage> = {

@@ -81,6 +81,9 @@ export interface StorageDriver {
    */
   grow(id: VolumeId, sizeBytes: number): Promise<boolean>;
 
+  /** Removes the quota of an active file system, until `grow`. Absent: the storage has no file systems. */
+  liftQuota?(id: VolumeId): Promise<void>;
+
   /** Unmounts the volume and makes it read-only; `Locked` while anything has it open. Nothing to do when it is missing. */
   deactivate(id: VolumeId): Promise<void>;
 

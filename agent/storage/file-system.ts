@@ -77,7 +77,7 @@ export function copyDifferences(host: Host, source: string, folder: string, sign
   return rsync(host, source, folder, [], signal ? { signal } : {});
 }
 
-/** As `copyDifferences`, to another storage. Files change in place, so they need no second place in the quota, and share blocks with snapshots. */
+/** As `copyDifferences`, to another storage. */
 export function copyAcross(
   host: Host,
   source: string,
@@ -89,9 +89,8 @@ export function copyAcross(
     for (const [, bytes] of text.matchAll(/\r +(\d+) +\d+%/g)) onProgress(Number(bytes));
   };
   // Nested subvolumes become folders. Only btrfs accepts its own attributes, and a filter replaces rsync's default one for `system`.
-  const across = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
-  const flags = [...across, "--inplace", "--no-whole-file", "--info=progress2", "--no-human-readable"];
-  return rsync(host, source, folder, flags, { signal, onOutput });
+  const flags = ["--no-one-file-system", "--filter=-x btrfs.*", "--filter=-x system.*"];
+  return rsync(host, source, folder, [...flags, "--info=progress2", "--no-human-readable"], { signal, onOutput });
 }
 
 async function rsync(

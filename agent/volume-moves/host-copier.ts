@@ -1,3 +1,4 @@
+import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import { type Disk, diskAt } from "../guests/index.ts";
 import { flushDisk, type Host, writeDifferences } from "../host/index.ts";
@@ -19,12 +20,21 @@ import { pipeStream } from "./host-copier-stream.ts";
 /** The user of the temporary snapshot. */
 const READER = "move";
 const SECTOR_BYTES = 512;
+const [DESTROY_TRIES, DESTROY_PAUSE_MS] = [10, 500];
+
+interface CopierParts {
+  readonly host: Host;
+  readonly clock: Clock;
+  readonly storages: Pick<Storages, "of">;
+}
 
 export class HostCopier implements DiskCopier {
   readonly #host: Host;
+  readonly #clock: Clock;
   readonly #storages: Pick<Storages, "of">;
 
-  constructor({ host, storages }: { readonly host: Host; readonly storages: Pick<Storages, "of"> }) {
+  constructor({ host, clock, storages }: CopierParts) {
+    this.#clock = clock;
     this.#host = host;
     this.#storages = storages;
   }
@@ -46,23 +56,25 @@ export class HostCopier implements DiskCopier {
       return await diskAt(this.#host, to.volume, active);
     } catch (error) {
       // What fails here is repeated from the journal.
-      await target
-        .requireGuest(to, to.guest)
-        .then(() => target.destroy?.(to))
-        .catch(() => {});
+      await this.#destroy(to).catch(() => {});
       throw failure(pair, error, options.signal);
     }
   }
 
   async sync(pair: DiskPair, mode: Parameters<DiskCopier["sync"]>[1], options: CopyOptions): Promise<void> {
     const [host, { from, to, fileSystem }, { signal, onProgress }] = [this.#host, pair, options];
-    const [source, target] = [await this.#open(from, pair), await this.#open(to, pair)];
+    const [source, target, driver] = [await this.#open(from, pair), await this.#open(to, pair), this.#driver(to)];
     try {
       // `Tracked` needs no snapshot: the mirror repairs each block that changes while it is read.
       const path = mode === "Snapshot" ? await this.#openSnapshot(from) : source.path;
-      if (fileSystem !== undefined) return await copyAcross(host, path, target.path, signal, (n) => onProgress?.(n));
+      if (fileSystem !== undefined) {
+        // A file is there twice while it is replaced.
+        await driver.liftQuota?.(to);
+        await copyAcross(host, path, target.path, signal, (bytes) => onProgress?.(bytes));
+        return void (await driver.grow(to, pair.sizeBytes));
+      }
       const totalBytes = (await diskSize(host, path)) ?? 0;
-      await this.#driver(to).grow(to, Math.ceil(totalBytes / SECTOR_BYTES) * SECTOR_BYTES);
+      await driver.grow(to, Math.ceil(totalBytes / SECTOR_BYTES) * SECTOR_BYTES);
       const write = target.state.versions.length > 0 ? writeDifferences : overwriteDisk;
       await write(host, path, target.path, signal, (bytes) => onProgress?.(Math.min(bytes, totalBytes), totalBytes));
     } catch (error) {
@@ -109,6 +121,20 @@ export class HostCopier implements DiskCopier {
       }).catch((error: unknown) => Promise.reject(receiver.failure(classify(error))));
       await receiving.commit({ job: jobOf(to), guest: to.guest, stamp: version.stamp });
       base = version;
+    }
+  }
+
+  /** ZFS calls a dataset busy for a moment after its receive was killed. */
+  async #destroy(ref: GuestVolume): Promise<void> {
+    const driver = this.#driver(ref);
+    await driver.requireGuest(ref, ref.guest);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await driver.destroy?.(ref);
+      } catch (error) {
+        if (attempt === DESTROY_TRIES || classify(error).reason !== "Locked") throw error;
+        await this.#clock.sleep(DESTROY_PAUSE_MS);
+      }
     }
   }
 
@@ -163,10 +189,10 @@ function describe(ref: GuestVolume): string {
   return `volume ${volumeName(ref)} of storage "${ref.storage}"`;
 }
 
-function failure({ to, fileSystem }: DiskPair, cause: unknown, signal: AbortSignal): unknown {
+function failure({ to }: DiskPair, cause: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   const { reason, message } = classify(cause);
   if (reason !== "NoSpace" && !/no space left|out of space|quota exceeded/i.test(message)) return cause;
-  const remedy = `free space there${fileSystem ? " or enlarge the volume" : ""}, or revert storageName`;
+  const remedy = "free space there, or revert storageName";
   return new QuorateError("NoSpace", `${describe(to)} ran out of space during the copy; ${remedy}`, { cause });
 }

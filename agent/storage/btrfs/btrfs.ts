@@ -119,6 +119,10 @@ export class BtrfsStorage implements StorageDriver {
     return this.#btrfs.raiseQuota(volume.live, sizeBytes);
   }
 
+  liftQuota(id: VolumeId): Promise<void> {
+    return this.#btrfs.liftQuota(this.#volume(id).live);
+  }
+
   /** A subvolume is not mounted by itself. A receive finds out whether anybody wrote to it. */
   async deactivate(): Promise<void> {}
 

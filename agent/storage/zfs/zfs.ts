@@ -24,7 +24,7 @@ import {
   ZfsCli,
 } from "./zfs-cli.ts";
 import { examineVolume } from "./zfs-existing.ts";
-import { fileSystemFormat, isFileSystem, makeFileSystem, requireNoDisk } from "./zfs-file-system.ts";
+import { fileSystemFormat, isFileSystem, liftQuota, makeFileSystem, requireNoDisk } from "./zfs-file-system.ts";
 import { blockFormat, fileFormat, fillZvol, type ZfsFormat, ZVOL_BLOCK_BYTES } from "./zfs-formats.ts";
 import { ZfsHolds } from "./zfs-holds.ts";
 import { cloneImage, removeUnusedImages } from "./zfs-images.ts";
@@ -242,6 +242,10 @@ export class ZfsStorage implements StorageDriver {
     const format = this.#parts.formatOf(properties);
     requireType(dataset, properties, format.type);
     return format.grow(dataset, properties, sizeBytes);
+  }
+
+  async liftQuota(id: VolumeId): Promise<void> {
+    await liftQuota(this.#zfs, this.#of(id));
   }
 
   async deactivate(id: VolumeId): Promise<void> {
