@@ -7,6 +7,7 @@ import {
   type Guest,
   type RecoveryPoint,
   type RecoveryPointStatus,
+  volumesOf,
   type Written,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
@@ -26,7 +27,7 @@ export interface Found {
 export interface Point extends Found {
   readonly object: RecoveryPoint;
   readonly isPinned: boolean;
-  /** This host still has the volume that it parted from. */
+  /** This host still has the volume that it parted from, possibly on another storage. */
   readonly hasVolume: boolean;
   /** Its guest runs at a peer, which needs no Guest here. */
   readonly isOfStandby: boolean;
@@ -51,15 +52,28 @@ export function guestOf({ guest: uid = "" }: KeptBranch, guests: readonly Guest[
   return guests.find(({ metadata, status }) => metadata.uid === uid || status?.adoptedFrom?.includes(uid));
 }
 
+/** The storage on which the guest has the volume. After a move, it is not that of the branch. */
+export function storageOfVolume({ branch, guest }: Pick<Found, "branch" | "guest">): string | undefined {
+  return guest && volumesOf(guest).find(({ name }) => name === branch.volume.volume)?.storageName;
+}
+
 /** It is owned by the ClusterNode, so that it goes when no agent speaks for it any more. */
 export function newObject(
   { storage, branch, guest }: Found,
   { metadata }: ClusterNode,
   isPinned: boolean,
+  others: readonly RecoveryPoint[] = [],
 ): Written<RecoveryPoint> {
   const { name: node, namespace = "", uid = "" } = metadata;
   const { vmid, volume } = branch.volume;
-  const name = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(branch.keptAt).toLowerCase()].join(".");
+  const usual = [guest?.metadata.name ?? `vm-${vmid}`, volume, node, compactTime(branch.keptAt).toLowerCase()].join(
+    ".",
+  );
+  // Two storages may each keep a branch of the volume in one second.
+  const isTaken = others.some(
+    ({ metadata, spec }) => metadata.name === usual && spec.location.storage !== storage.name,
+  );
+  const name = isTaken ? `${usual}.${storage.name}` : usual;
   return {
     metadata: { name, namespace, ownerReferences: [{ apiVersion: API_VERSION, kind: "ClusterNode", name: node, uid }] },
     spec: {

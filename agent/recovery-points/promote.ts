@@ -1,26 +1,28 @@
-import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk, volumesOf } from "../../crds/index.ts";
+import { GUESTS, type Guest, HA_RESOURCES, implicitResource, nodeOfDisk } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { StoppedGuests } from "../owner/index.ts";
-import type { Point } from "./point.ts";
+import type { Storages } from "../storage/index.ts";
+import { type Point, storageOfVolume } from "./point.ts";
 
 export interface PromoteParts extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock"> {
+  readonly storages: Pick<Storages, "of">;
   readonly stopped: Pick<StoppedGuests, "whileStopped">;
   /** Sends the last difference to the copies and the peer. Never throws. */
   readonly sendLast: (guest: Guest, signal: AbortSignal) => Promise<void>;
 }
 
 /**
- * Gives the guest's disk the content of the point. The present content is kept as a branch first. For replication this is one more write, so no copy
+ * Gives the guest's disk, on whichever storage it is, the content of the point. The present content is kept as a branch first. For replication this is one more write, so no copy
  * diverges.
  * @throws QuorateError NotPromoted, with what to do first
  */
 export async function promote(
-  { storage, branch, guest: known }: Point,
+  { storage: keeper, branch, object, guest: known }: Point,
   parts: PromoteParts,
   signal: AbortSignal,
 ): Promise<void> {
-  const { node, namespace, client, clock, stopped } = parts;
+  const { node, namespace, client, clock, stopped, storages } = parts;
   const refused = (why: string) => new QuorateError("NotPromoted", why);
   if (known === undefined) throw refused("its Guest is gone; inspect it, and copy what you need");
   const { name, uid } = known.metadata;
@@ -28,11 +30,15 @@ export async function promote(
   const replace = async () => {
     const key = { namespace, name };
     const [guest, resource] = await Promise.all([client.get(GUESTS, key), client.get(HA_RESOURCES, key)]);
-    const hasVolume =
-      guest && volumesOf(guest).some((each) => each.name === volume && each.storageName === storage.name);
-    if (guest === undefined || guest.metadata.uid !== uid || hasVolume !== true)
-      throw refused(`Guest "${name}" has no volume "${volume}" on storage "${storage.name}" any more`);
-    await storage.replication?.finishBranch(branch.volume);
+    const placed = storageOfVolume({ branch, guest });
+    if (guest === undefined || guest.metadata.uid !== uid || placed === undefined)
+      throw refused(`Guest "${name}" has no volume "${volume}" any more`);
+    const storage = storages.of(placed);
+    if (storage?.replication === undefined || storage.branches === undefined)
+      throw refused(
+        `volume "${volume}" is on storage "${placed}", which ${storage ? "cannot keep its present content" : `is not on ${node}`}; attach the point instead: kubectl quorate recovery-points restore ${object.metadata.name} --attach-to ${name} -n ${namespace}`,
+      );
+    await storage.replication.finishBranch(branch.volume);
     const [state] = await storage.inspect([branch.volume]);
     if (guest.status?.nodeName !== node || nodeOfDisk(guest, volume) !== node || state?.replicaOf !== undefined)
       throw refused(
@@ -42,7 +48,7 @@ export async function promote(
       throw refused(
         `${resource ? "HA is to keep" : "Quorate is to keep"} ${name} running; first: kubectl quorate stop ${name} -n ${namespace}`,
       );
-    const source = await storage.branches.open(branch.name);
+    const source = await keeper.branches.open(branch.name);
     await storage.activate(branch.volume, uid);
     await storage.branches.replace(branch.volume, source.path, clock.wallMs());
   };

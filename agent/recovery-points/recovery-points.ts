@@ -14,7 +14,6 @@ import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
 import type { Host } from "../host/index.ts";
 import { PATHS, Recheck, watchOf, writeStatus } from "../runtime/index.ts";
-import type { Storages } from "../storage/index.ts";
 import { compare } from "./compare.ts";
 import { type Excess, endByAge, inExcess, NOTICE_MS } from "./expiry.ts";
 import { inspections, showCopies } from "./inspection.ts";
@@ -30,6 +29,7 @@ import {
   type Outcome,
   type Point,
   statusOf,
+  storageOfVolume,
 } from "./point.ts";
 import { type PromoteParts, promote } from "./promote.ts";
 
@@ -38,7 +38,6 @@ export interface RecoveryPointsOptions extends PromoteParts {
   readonly log: Logger;
   readonly events: Pick<EventRecorder, "event">;
   readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guests" | "jobs" | "readable" | "self">;
-  readonly storages: Pick<Storages, "of">;
   /** Anything that is different when a branch may have been made. */
   readonly news: () => unknown;
   /** The uids on the volumes of standby copies whose peer is the primary [none]. */
@@ -154,11 +153,13 @@ export class RecoveryPoints {
       const wasPinned = await host.folders.isThere(pinOf(found));
       const object =
         objects.find(({ spec }) => spec.location.branch === branch.name) ??
-        (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned), { fieldManager: agentManager(node) }));
+        (await client.create(RECOVERY_POINTS, newObject(found, self, wasPinned, items), {
+          fieldManager: agentManager(node),
+        }));
       const isPinned = object.spec.expiry === "Never" || (wasPinned && isAsMade(object));
       if (!isPinned) await host.removeFile(pinOf(found));
       else if (!wasPinned) await host.writeFileAtomic(pinOf(found), "", { mode: 0o600 });
-      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, branch.volume));
+      const hasVolume = volumes.some(({ id }) => isDeepStrictEqual(id, branch.volume)) || (await this.#hasMoved(found));
       const isOfStandby = this.#options.standbys?.().includes(branch.guest ?? "") === true;
       const retainedMs = this.#options.retainedMs?.(branch.volume.vmid) ?? 0;
       const isRetained = retainedMs > 0 && this.#options.clock.wallMs() < branch.keptAt + retainedMs;
@@ -166,6 +167,15 @@ export class RecoveryPoints {
       points.push({ ...found, object, isPinned, hasVolume, isOfStandby, isRetained, readerName });
     }
     return points;
+  }
+
+  /** Whether the volume is on another storage of this host. */
+  async #hasMoved(found: Found): Promise<boolean> {
+    const name = storageOfVolume(found);
+    const other = name === undefined || name === found.storage.name ? undefined : this.#options.storages.of(name);
+    // A fault of that storage must not hide the points of this one.
+    const [state] = (await other?.inspect([found.branch.volume]).catch(() => undefined)) ?? [];
+    return state?.exists === true;
   }
 
   async #reconcile(

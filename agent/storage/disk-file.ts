@@ -81,7 +81,10 @@ export async function replaceDiskFile(host: Host, disk: string, source: string):
   const partial = `${dirname(disk)}/.${DISK_FILE}.partial`;
   const run = (command: string, ...args: string[]) => host.run(command, args, { timeoutMs: COPY_TIMEOUT_MS });
   try {
-    await run("cp", "--remove-destination", "--sparse=auto", "--reflink=auto", "--", source, partial);
+    // A device shows no holes, and has the permissions of a device.
+    const sparse = isZvol(source) ? "--sparse=always" : "--sparse=auto";
+    await run("cp", "--remove-destination", sparse, "--reflink=auto", "--", source, partial);
+    if (isZvol(source)) await run("chmod", "0600", "--", partial);
     await run("sync", "--", partial);
   } catch (error) {
     await run("rm", "-f", "--", partial);

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { QuorateError } from "../../../lib/errors.ts";
 import type { Host } from "../../host/index.ts";
 import { KeyedMutex } from "../../runtime/index.ts";
-import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE, growDiskFile, requireSize } from "../disk-file.ts";
+import { askAboutFile, COPY_TIMEOUT_MS, DISK_FILE, diskSize, growDiskFile, requireSize } from "../disk-file.ts";
 import type { Properties, Settings, ZfsCli } from "./zfs-cli.ts";
 
 /** The default since OpenZFS 2.2. Smaller blocks waste room on RAIDZ. */
@@ -109,11 +109,11 @@ async function growZvol(zfs: ZfsCli, dataset: string, sizeBytes: number): Promis
   return true;
 }
 
-/** As `fillZvol`, from another device. That may be the larger one: a disk can grow on one branch alone. */
+/** As `fillZvol`, from another disk. That may be the larger one: a disk can grow on one branch alone. */
 export async function copyZvol(zfs: ZfsCli, host: Host, dataset: string, source: string): Promise<void> {
-  const { stdout } = await host.run("blockdev", ["--getsize64", source], { timeoutMs: 30_000 });
+  const bytes = (await diskSize(host, source)) ?? 0;
   await deviceOf(host, dataset);
-  await growZvol(zfs, dataset, Number(stdout));
+  await growZvol(zfs, dataset, bytes);
   await fillZvol(host, dataset, source);
 }
 
