@@ -2,6 +2,7 @@ import {
   GUEST_MIRRORS,
   type GuestMirror,
   type MirrorVolumes,
+  placedVolumes,
   receives,
   uidsOf,
   volumeUidOf,
@@ -170,7 +171,7 @@ export class Holder {
   async #removeUnsent(mirror: GuestMirror): Promise<void> {
     const guest = this.#parts.guestOf(mirror);
     const sent = mirroredVolumes(mirror).map(({ volume }) => volume);
-    for (const { name: volume, storageName, ifMissing } of guest?.spec.volumes ?? []) {
+    for (const { name: volume, storageName, ifMissing } of guest ? placedVolumes(guest) : []) {
       const [storage, id] = [this.#parts.storages.of(storageName), { vmid: mirror.status?.vmid ?? 0, volume }];
       if (ifMissing !== "CreateEmpty" || sent.includes(volume) || storage?.shared !== false) continue;
       await storage.requireGuest(id, guest?.metadata.uid);

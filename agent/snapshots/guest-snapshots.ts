@@ -20,7 +20,7 @@ import type { SnapshotParts } from "./parts.ts";
 import { type Facts, recordOf, rememberDeleted, type SnapshotRecord, SnapshotRecords, vmidOfSet } from "./records.ts";
 import { restoreAsAsked, volumesIn } from "./restores.ts";
 import type { ConsistentSet } from "./sets.ts";
-import { reachOf, replicated, say } from "./snapshot-status.ts";
+import { placedAs, reachOf, replicated, say } from "./snapshot-status.ts";
 
 const LOCK_WITHIN_MS = 2_000;
 
@@ -102,7 +102,8 @@ export class GuestSnapshots {
           of?.restore?.state,
         ];
       });
-      return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, versions, copies]);
+      const places = status?.volumes?.map(({ storageName }) => storageName);
+      return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, places, versions, copies]);
     };
     return new Map(caches.guests().map((guest) => [guest.metadata.name, wordOf(guest)]));
   }
@@ -259,7 +260,8 @@ export class GuestSnapshots {
     const jobs = caches.jobs().filter(({ spec }) => spec.guestName === guest.metadata.name);
     const reach = reachOf(set, sets, jobs, node);
     const ready = { type: "Ready", status: "True", reason: "Available", message: "it can be restored" } as const;
-    await say(this.#parts, object, { nodeNames: reach.nodeNames }, ready, replicated(reach));
+    const placed = object.status?.volumes && { volumes: placedAs(set, object.status.volumes) };
+    await say(this.#parts, object, { nodeNames: reach.nodeNames, ...placed }, ready, replicated(reach));
   }
 
   /** Creates the objects of snapshots that have none. */

@@ -6,6 +6,7 @@ import {
   type GuestSnapshot,
   type GuestSnapshotStatus,
   type ReplicationJob,
+  type SnapshotVolume,
 } from "../../crds/index.ts";
 import { rfc3339 } from "../../kube/index.ts";
 import { writeStatus } from "../runtime/index.ts";
@@ -31,6 +32,14 @@ export async function say(
   const resourceVersion = mayBeStale ? object.metadata.resourceVersion : undefined;
   const current = { ...own, conditions: before };
   return writeStatus({ client, node }, GUEST_SNAPSHOTS, object, status, { current, resourceVersion });
+}
+
+/** A snapshot moves with its volumes. One that has left the guest keeps its last storage. */
+export function placedAs(set: ConsistentSet, volumes: readonly SnapshotVolume[]): SnapshotVolume[] {
+  return volumes.map(({ name, storageName }) => ({
+    name,
+    storageName: set.volumes.find(({ volume }) => volume === name)?.storage ?? storageName,
+  }));
 }
 
 /**

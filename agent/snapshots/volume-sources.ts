@@ -9,6 +9,7 @@ import {
   type GuestVolume,
   isNewestOn,
   isNewVolume,
+  placedVolumes,
   unusedVolumes,
   type VolumeSource,
   wasNeverUsed,
@@ -229,7 +230,7 @@ export class VolumeSources {
 
   #isWanted({ uid, ref, source }: VolumeFill, guest: Guest | undefined): boolean {
     if (guest?.metadata.uid !== uid || guest.status?.nodeName !== this.#options.node) return false;
-    const volume = guest.spec.volumes?.find(({ name }) => name === ref.volume);
+    const volume = placedVolumes(guest).find(({ name }) => name === ref.volume);
     const isSame = volume?.storageName === ref.storage && isDeepStrictEqual(volume.source, source);
     return isSame && wasNeverUsed(guest, ref.volume);
   }

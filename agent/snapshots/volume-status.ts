@@ -4,6 +4,7 @@ import {
   GUESTS,
   type Guest,
   type GuestVolume,
+  placedVolumes,
   type VolumeSourceStatus,
   wasNeverUsed,
 } from "../../crds/index.ts";
@@ -33,7 +34,7 @@ export class SourcesStatus {
   constructor(options: Parts, guest: Guest) {
     this.#options = options;
     this.#guest = guest;
-    this.volumes = (guest.spec.volumes ?? []).filter(({ source }) => source !== undefined);
+    this.volumes = placedVolumes(guest).filter(({ source }) => source !== undefined);
     this.#entries = this.volumes.flatMap(({ name, storageName }): VolumeSourceStatus[] => {
       const entry = statusOf(guest, name);
       if (!wasNeverUsed(guest, name))
