@@ -274,4 +274,11 @@ export const ADVICE: Readonly<Record<string, Advice>> = {
     "Machines are not accelerated",
     "Machines need QEMU and KVM to run at full speed. Services are not affected.",
   ],
+  "Guest VolumesMoved": [
+    "Info",
+    900,
+    "Storage move is blocked",
+    "The guest keeps its present disks. Follow the message, or revert storageName.",
+    WHY,
+  ],
 };

@@ -112,6 +112,14 @@ it("a hint hides no failure", () => {
   assert.deepEqual([isSymptom("Accelerated"), isSymptom("AgentReady")], [false, true]);
 });
 
+it("a storage move is no problem, and a blocked one hides no failure of the guest", () => {
+  assert.deepEqual(having("Guest", "VolumesMoved False Moving"), []);
+  assert.deepEqual(
+    having("Guest", "Ready", "VolumesMoved False NoSpace").map(({ title }) => title),
+    ["Guest is not ready", "Storage move is blocked"],
+  );
+});
+
 it("a fence lasts until its host is back, and a later loss does not revive it", () => {
   assert.equal(fenced({ state: "Unknown", lastTransitionTime: TIME }, NOW + 1e9)[0].isOver, false);
   assert.equal(fenced({ state: "Online" })[0].isOver, true);

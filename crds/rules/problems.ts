@@ -155,6 +155,7 @@ function isNormal(kind: string, { type, status, reason }: Condition): boolean {
   if (kind === "ReplicationPolicy") return type !== "Fresh" || status !== "False";
   // TopologySound and Fresh say its other reasons.
   if (type === "ToleratesHostLoss") return reason !== "NotEnoughMemory";
+  if (type === "VolumesMoved") return reason === "Moving";
   return (kind === "Guest" && reason === "Stopped") || (kind === "ReplicationJob" && reason === "TargetIsSource");
 }
 
