@@ -17,6 +17,7 @@ const GROUPS: Readonly<Record<string, readonly Group[]>> = {
     [["create"], async () => (await import("./create/index.ts")).addCreating],
     [["start", "stop", "restart"], async () => (await import("./start-stop/command.ts")).addStarting],
     [["migrate", "cancel-migration"], async () => (await import("./migrate/command.ts")).addMigrating],
+    [["move-disk"], async () => (await import("./move-disk/command.ts")).addMoveDisk],
     [["console", "vnc", "logs", "exec"], async () => (await import("./console/command.ts")).addConsoles],
     [["image"], async () => (await import("./images/command.ts")).addImages],
     [["disks", "remove"], async () => (await import("./disks/index.ts")).addDisks],

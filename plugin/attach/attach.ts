@@ -1,18 +1,10 @@
 /** Adds a volume with a source to a Guest, and follows it until the guest has it. */
-import {
-  awaitsSource,
-  bytesOf,
-  findCondition,
-  GUESTS,
-  type Guest,
-  type GuestVolume,
-  wasNeverUsed,
-} from "../../crds/index.ts";
-import { ConflictError } from "../../kube/index.ts";
+import { awaitsSource, bytesOf, findCondition, GUESTS, type GuestVolume, wasNeverUsed } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { findCluster } from "../shared/cluster-view.ts";
 import type { Connection } from "../shared/connection.ts";
-import { notFound, usageError } from "../shared/failures.ts";
+import { editSpec } from "../shared/edit-spec.ts";
+import { usageError } from "../shared/failures.ts";
 import { requireAgent, type Waiter, type WaitFlags, waiterOf, waitForObject } from "../shared/waiting.ts";
 import { newVolume, type Offer, sizeOf, type VolumeFlags } from "./volume.ts";
 
@@ -23,7 +15,6 @@ export interface AttachFlags extends WaitFlags, VolumeFlags {
 
 /** The condition RestartRequired may be about an earlier change, or precede a hot-plug. */
 const HOT_PLUG_MS = 15_000;
-const TRIES = 5;
 const DUPLICATE_IDS =
   "The copy has the UUIDs and labels of its original. Remove it before a machine with both boots, or that may mount the wrong one";
 
@@ -36,9 +27,9 @@ export async function attach(at: Connection, offer: Offer, flags: AttachFlags): 
       `the size of volume "${offer.volume}" is not known before ${offer.what} is opened; omit --no-wait`,
     );
   const cluster = await findCluster(client, namespace);
-  const [before, volume] = await editVolumes(at, name, (guest, volumes) => {
+  const [before, volume] = await editSpec(at, name, (guest) => {
     const volume = newVolume(guest, cluster.spec.storages ?? [], offer, flags);
-    return [[...volumes, volume], [guest, volume] as const];
+    return [{ volumes: [...(guest.spec.volumes ?? []), volume] }, [guest, volume] as const];
   });
   const warning = before.spec.machine === undefined ? "" : `\n${DUPLICATE_IDS}`;
   const subject = `${name}: volume "${volume.name}"`;
@@ -55,10 +46,10 @@ function awaitFill(at: Connection, name: string, volumeName: string, waiter: Wai
   const subject = `${name}: volume "${volumeName}"`;
   const advice = "The operation continues, unless you remove the volume from spec.volumes";
   const edit = (change: (volume: GuestVolume) => GuestVolume[]) =>
-    editVolumes(at, name, (guest, volumes) => [
-      volumes.flatMap((each) => (each.name === volumeName && awaitsSource(guest, each) ? change(each) : each)),
-      undefined,
-    ]);
+    editSpec(at, name, (guest) => {
+      const isMeant = (each: GuestVolume) => each.name === volumeName && awaitsSource(guest, each);
+      return [{ volumes: guest.spec.volumes?.flatMap((each) => (isMeant(each) ? change(each) : each)) }, undefined];
+    });
   return waitForObject(at, { type: GUESTS, name, advice }, waiter, async (guest, report) => {
     const volume = guest.spec.volumes?.find((each) => each.name === volumeName);
     if (volume === undefined) throw new QuorateError("Aborted", `${subject} was removed from spec.volumes`);
@@ -96,24 +87,4 @@ function awaitGuest(at: Connection, name: string, volume: string, waiter: Waiter
     if (restart?.status === "True") return restart.message;
     return `the volume is not attached yet; see kubectl describe guest ${name} -n ${at.namespace}`;
   });
-}
-
-/** A merge patch replaces the whole list, so it must be of the present one. */
-async function editVolumes<T>(
-  { client, namespace }: Connection,
-  name: string,
-  change: (guest: Guest, volumes: readonly GuestVolume[]) => readonly [GuestVolume[], T],
-): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    const guest = await client.get(GUESTS, { namespace, name });
-    if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
-    const [volumes, result] = change(guest, guest.spec.volumes ?? []);
-    const patch = { metadata: { resourceVersion: guest.metadata.resourceVersion }, spec: { volumes } };
-    try {
-      await client.mergePatch(GUESTS, guest.metadata, patch, { fieldManager: "kubectl-quorate" });
-      return result;
-    } catch (error) {
-      if (!(error instanceof ConflictError) || attempt === TRIES) throw error;
-    }
-  }
 }

@@ -11,6 +11,7 @@ import type { Event } from "../../kube/index.ts";
 import { type GuestMirrorReport, whyHeld } from "../reports/mirrors.ts";
 import { unconfirmedSinceOf } from "../reports/status.ts";
 import { type ClusterView, timeOfEvent } from "../shared/cluster-view.ts";
+import { moveObstacle, moveTexts } from "../shared/volume-move-text.ts";
 import { isInForce, type NodeVerdict, nodeVerdicts, whereDataIs } from "./node-verdicts.ts";
 import { reasonsOf, reasonsWithoutHa } from "./reasons.ts";
 
@@ -96,10 +97,15 @@ export function whyReport(
   return {
     name,
     namespace: view.namespace,
-    reasons: held === undefined ? usual() : [held],
+    reasons: [...(held === undefined ? usual() : [held]), ...(guest === undefined ? [] : storageMoves(guest))],
     guest: guest && guestFacts(view, guest),
     ha: resource && haFacts(view, resource, guest, warnings),
   };
+}
+
+function storageMoves(guest: Guest): string[] {
+  const moves = [...moveTexts(guest)].map(([volume, text]) => `volume "${volume}" ${text}`);
+  return moves.concat(moveObstacle(guest)?.message ?? []);
 }
 
 function guestFacts(view: ClusterView, guest: Guest): GuestFacts {

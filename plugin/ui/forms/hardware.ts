@@ -2,6 +2,7 @@
 import { GUESTS, type Guest, networksOf } from "../../../crds/index.ts";
 import { checkBridge, type Surroundings, surroundingsOf } from "../../create/index.ts";
 import { usageError } from "../../shared/failures.ts";
+import { volumesText } from "../../shared/volume-move-text.ts";
 import { joined } from "../views/scene.ts";
 import { edited } from "./changes.ts";
 import { type Context, choice, field, type GuestForm, guestOf, type Plan } from "./form.ts";
@@ -39,8 +40,7 @@ export const resources: GuestForm = {
 export const disks: GuestForm = {
   label: "Disks",
   needs: [GUESTS],
-  summary: ({ spec: { volumes = [] } }) =>
-    volumes.map(({ name, size, storageName }) => `${name}: ${size} on ${storageName}`).join("\n") || "None",
+  summary: (guest) => volumesText(guest) || "None",
   async open(context) {
     const [guest, around] = await read(context);
     const { volumes = [], machine, container } = guest.spec;

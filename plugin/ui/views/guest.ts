@@ -11,6 +11,7 @@ import { CAUSES } from "../../recovery-points/show.ts";
 import type { JobReport } from "../../reports/status.ts";
 import { bytes, until } from "../../shared/age.ts";
 import { notFound } from "../../shared/failures.ts";
+import { moveObstacle, volumesText } from "../../shared/volume-move-text.ts";
 import { type WhyReport, whyReport } from "../../why/report.ts";
 import { offer } from "../actions.ts";
 import { settingsOf } from "../forms/registry.ts";
@@ -87,7 +88,8 @@ function guestFacts({ cluster }: Scene, guest: Guest, { size }: GuestRow, { ha }
     Addresses: status.addresses?.join(", "),
     Size: size,
     "Load on its host": usage && `${(usage.cpuMillicores / 1000).toFixed(2)} CPU, ${bytes(usage.memoryBytes)}`,
-    Disks: spec.volumes?.map(({ name, size, storageName }) => `${name}: ${size} on ${storageName}`).join("\n"),
+    Disks: volumesText(guest) || undefined,
+    "Storage move": moveObstacle(guest)?.message,
     Networks: networksOf(spec)
       .map(({ name, bridge, vlan }) => joined([`${name}: ${bridge}`, vlan !== undefined && `VLAN ${vlan}`]))
       .join("\n"),

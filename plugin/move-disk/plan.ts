@@ -1,0 +1,100 @@
+/** Which volumes `move-disk` means, and the edit that moves them. Pure. */
+import {
+  type Cluster,
+  type Guest,
+  placedVolumes,
+  type ReplicationJob,
+  volumeMoves,
+  volumesOf,
+  whyNotMovable,
+} from "../../crds/index.ts";
+import { QuorateError } from "../../lib/errors.ts";
+
+/** It has `volume` or `from`. */
+export interface MoveRequest {
+  readonly volume?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to: string;
+}
+
+export interface Surroundings {
+  readonly cluster: Cluster;
+  readonly jobs: readonly ReplicationJob[];
+  /** Names of guests. */
+  readonly mirrored: ReadonlySet<string>;
+}
+
+export interface MovePlan {
+  /** A merge patch of the spec. */
+  readonly patch: object;
+  /** The volumes that are not on the target yet, with the UEFI variables and the TPM's state if these follow. */
+  readonly moving: readonly string[];
+  /** The volumes that are on the target, and were to leave it. */
+  readonly cancelled: readonly string[];
+}
+
+/** @throws QuorateError StorageNotFound */
+export function requireStorage({ spec: { storages = [] } }: Cluster, name: string): void {
+  if (storages.some((storage) => storage.name === name)) return;
+  const known = storages.map((storage) => storage.name).join(", ") || "none";
+  throw refusal("StorageNotFound", `the Cluster has no storage "${name}"; it has: ${known}`);
+}
+
+/** `from` includes volumes that would arrive there, and those that an earlier call has sent to the same target. */
+export function chosenVolumes(guest: Guest, { volume, from, to }: MoveRequest): string[] {
+  const placed = placedVolumes(guest);
+  return (guest.spec.volumes ?? [])
+    .filter(({ name, storageName }, index) =>
+      from === undefined
+        ? name === volume
+        : storageName === from || (storageName === to && placed[index]?.storageName === from),
+    )
+    .map(({ name }) => name);
+}
+
+/** @throws QuorateError with the cause and the remedy, if the objects forbid the move */
+export function planMove(guest: Guest, request: MoveRequest, { cluster, jobs, mirrored }: Surroundings): MovePlan {
+  const [{ name }, { to }, chosen] = [guest.metadata, request, chosenVolumes(guest, request)];
+  if (request.volume !== undefined && chosen.length === 0) throw noSuchVolume(guest, request.volume);
+  const isChanged = (volume: { name: string; storageName?: string }) =>
+    chosen.includes(volume.name) && (volume.storageName ?? to) !== to;
+  const unused = guest.spec.volumes?.find(
+    (volume) => isChanged(volume) && !guest.status?.volumes?.some((had) => had.name === volume.name && had.storageName),
+  );
+  if (unused !== undefined)
+    throw refusal(
+      "NotSupported",
+      `${name}: volume "${unused.name}" cannot move before the guest has run with it; start it`,
+    );
+  const retarget = <V extends { name: string; storageName?: string }>(volumes: readonly V[]) =>
+    volumes.map((volume) => (isChanged(volume) ? { ...volume, storageName: to } : volume));
+  const volumes = retarget(guest.spec.volumes ?? []);
+  const moves = volumeMoves({ ...guest, spec: { ...guest.spec, volumes } }).filter(
+    (move) =>
+      move.targetStorageName === to && (chosen.includes(move.name) || !volumes.some((v) => v.name === move.name)),
+  );
+  const own = { cluster, jobs: jobs.filter(({ spec }) => spec.guestName === name), isMirrored: mirrored.has(name) };
+  const [why] = moves.flatMap((move) => whyNotMovable(guest, move, own) ?? []);
+  if (why !== undefined) throw refusal(why.reason, `${name}: ${why.message}`);
+  // The templates controller would put an override back.
+  const overrides = guest.spec.template?.overrides?.volumes ?? [];
+  const template = overrides.some(isChanged) && { template: { overrides: { volumes: retarget(overrides) } } };
+  const cancelled = volumeMoves(guest).filter((move) => chosen.includes(move.name) && move.sourceStorageName === to);
+  return {
+    patch: { volumes, ...template },
+    moving: moves.map((move) => move.name),
+    cancelled: cancelled.map((move) => move.name),
+  };
+}
+
+function noSuchVolume(guest: Guest, volume: string): QuorateError {
+  const names = guest.spec.volumes?.map(({ name }) => name).join(", ") || "none";
+  const why = volumesOf(guest).some(({ name }) => name === volume)
+    ? `volume "${volume}" follows when all other volumes leave its storage; move those`
+    : `there is no volume "${volume}"; the guest has`;
+  return refusal("VolumeNotFound", `${guest.metadata.name}: ${why}: ${names}`);
+}
+
+function refusal(reason: string, message: string): QuorateError {
+  return new QuorateError({ class: "user", reason }, message);
+}

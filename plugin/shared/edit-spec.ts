@@ -1,0 +1,26 @@
+import { GUESTS, type Guest } from "../../crds/index.ts";
+import { ConflictError } from "../../kube/index.ts";
+import type { Connection } from "./connection.ts";
+import { notFound } from "./failures.ts";
+
+const TRIES = 5;
+
+/** A merge patch replaces whole lists, so `change` gets the present Guest, and is called again after a conflict. */
+export async function editSpec<T>(
+  { client, namespace }: Connection,
+  name: string,
+  change: (guest: Guest) => readonly [patch: object, result: T],
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const guest = await client.get(GUESTS, { namespace, name });
+    if (guest === undefined) throw notFound("Guest", "guests", name, namespace);
+    const [spec, result] = change(guest);
+    const patch = { metadata: { resourceVersion: guest.metadata.resourceVersion }, spec };
+    try {
+      await client.mergePatch(GUESTS, guest.metadata, patch, { fieldManager: "kubectl-quorate" });
+      return result;
+    } catch (error) {
+      if (!(error instanceof ConflictError) || attempt === TRIES) throw error;
+    }
+  }
+}
