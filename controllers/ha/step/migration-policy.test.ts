@@ -67,6 +67,14 @@ test("rebalancing leaves a guest that would need a restart", () => {
   assert.deepEqual([moves({ canMoveLive: false }), moves(CONTAINER)], [1, 0]);
 });
 
+test("a failback leaves a guest that would need a restart, and reports why", () => {
+  const groups = { g: { nodes: { n1: 1, n2: 2 }, restricted: false, failback: true } };
+  const after = (web) => first(withWeb({ ...web, group: "g" }, { nodes: view().nodes, groups }));
+  assert.equal(stateOf(after({ canMoveLive: false })), "Relocate");
+  assert.equal(stateOf(after(CONTAINER)), "Started");
+  assert.match(causeOf(after(CONTAINER)), /cannot migrate live to n2/);
+});
+
 test("a failover ignores the policy", () => {
   const { web } = first(withWeb(CONTAINER, { nodes: { ...view().nodes, n1: lost } })).state.guests;
   assert.deepEqual([web.state, web.node], ["Started", "n2"]);
