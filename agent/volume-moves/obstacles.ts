@@ -1,4 +1,5 @@
 /** Why the volumes of a guest cannot move at present, as far as its objects say. Pure. */
+import { resolve } from "node:path";
 import {
   type Cluster,
   type Guest,
@@ -34,12 +35,27 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
   const { node, guest, record, isSpecRestored } = view;
   const refusal = moves.flatMap((move) => whyNotMovable(guest, move, view) ?? [])[0];
   if (refusal !== undefined) return refusal;
+  const alias = moves.find((move) => areOnePlace(view.cluster, move.sourceStorageName, move.targetStorageName));
+  if (alias !== undefined) {
+    const { name, sourceStorageName: from, targetStorageName: to } = alias;
+    const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
+    return { reason: "NotSupported", message };
+  }
   if (isSpecRestored)
     return waiting("the spec may be from a backup of etcd; apply the current one, or restart the guest to accept it");
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
   const elsewhere = moves.find(({ name }) => nodeOfDisk(guest, name) !== node || guest.status?.lastNodeName !== node);
   if (elsewhere === undefined) return undefined;
   return waiting(`the guest has not run on ${node} with volume "${elsewhere.name}"; start it`);
+}
+
+/** Such storages show the same disks, so removing a disk from one removes it from both. */
+export function areOnePlace({ spec }: Pick<Cluster, "spec">, ...names: [string, string]): boolean {
+  const [one, other] = names.map((name) => {
+    const { dataset, path } = spec.storages?.find((storage) => storage.name === name) ?? {};
+    return dataset ?? (path && resolve(path));
+  });
+  return one !== undefined && one === other;
 }
 
 /** The jobs that must have the new disks before the switch. */

@@ -1,6 +1,7 @@
 /** Removes what this host has of a guest's volumes on storages that they have left, or were going to move to. */
 import { GUESTS, type Guest, rankOf, volumeMoves, volumesOf } from "../../crds/index.ts";
 import type { Stamp, VolumeState } from "../storage/index.ts";
+import { areOnePlace } from "./obstacles.ts";
 import { type MoveParts, retire, storageInStatus } from "./parts.ts";
 
 /** Changes whenever a sweep may have new work. Undefined for a guest that never had a move. */
@@ -18,8 +19,8 @@ export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): 
 export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest): Promise<void> {
   const { client, namespace, node, caches, memory, storages, log } = parts;
   const read = await client.get(GUESTS, { namespace, name });
-  const vmid = read?.status?.vmid;
-  if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined) return;
+  const [vmid, cluster] = [read?.status?.vmid, caches.cluster()];
+  if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
   // After a restore of etcd, the status may name the storage that was left.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
   const moves = volumeMoves(guest);
@@ -27,11 +28,12 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
     if (storageInStatus(read, volume) !== storageName) continue;
     const [valid] = (await storages.of(storageName)?.inspect([{ vmid, volume }])) ?? [];
     if (valid?.exists !== true) continue;
-    for (const { name: storage } of caches.cluster()?.spec.storages ?? []) {
+    for (const { name: storage } of cluster.spec.storages ?? []) {
       const driver = storages.of(storage);
       const ref = { vmid, volume, storage, guest: uid };
-      const isWanted = moves.some((move) => move.name === volume && move.targetStorageName === storage);
-      if (driver === undefined || storage === storageName || isWanted || (driver.shared && !isOwner)) continue;
+      const wanted = [storageName, ...moves.flatMap((move) => (move.name === volume ? move.targetStorageName : []))];
+      const isWanted = wanted.some((other) => areOnePlace(cluster, storage, other));
+      if (driver === undefined || isWanted || (driver.shared && !isOwner)) continue;
       // A pool that is being replaced may be gone already.
       const [stray] = await driver.inspect([ref]).catch(() => []);
       if (stray?.partial !== undefined && !stray.exists) await driver.replication?.remove(ref, `${vmid}-0`);
