@@ -137,12 +137,12 @@ export class VolumeMoves {
   }
 
   #settleLater(name: string): void {
-    const { locks, moveReports } = this.#parts;
+    const { guests, locks, moveReports } = this.#parts;
     const journal = this.#journals.get(name);
     const isWaiting = this.#settles.get(name)?.error !== undefined && !this.#settles.isDue(name, "");
     if (journal === undefined || isWaiting || this.#moves.isRunning(name) || this.#settles.isRunning(name)) return;
-    // The mirrors of a migration have the same names. A switch holds the guest by its state.
-    const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined;
+    // The mirrors of a migration have the same names. A switch holds the guest by its state. A node that the guest has left never gets the lock.
+    const needsLock = journal.phase === "Copying" && journal.mirrorId !== undefined && guests.running(name) !== false;
     const lock = needsLock ? locks.tryAcquire(name, MOVE) : undefined;
     if (needsLock && lock === undefined) return;
     this.#settles.start(name, "", async () => {
