@@ -57,10 +57,10 @@ async function resume({ drivers }: MoveParts, { process, mirrorId, phase, pairs 
   if (mirrorId !== undefined) await drivers.switcher(process)?.resume(process, Object.fromEntries(storages));
 }
 
-/** Another node may have completed the move meanwhile. */
+/** Another node may have taken over the move, and replaced a new disk by a copy. The guest may even run with that. */
 async function destroyNewDisks(
   parts: MoveParts,
-  { pairs, guestUid }: Journal,
+  { pairs, guestUid, run }: Journal,
   guest: Guest | undefined,
 ): Promise<void> {
   for (const pair of pairs) {
@@ -71,7 +71,11 @@ async function destroyNewDisks(
     const isOwner = guest?.metadata.uid === guestUid && guest.status?.nodeName === parts.node;
     if (driver.shared && !isOwner) continue;
     const found = (await driver.list()).find(({ id }) => id.vmid === to.vmid && id.volume === to.volume);
-    const isInUse = guest !== undefined && storageInStatus(guest, to.volume) === to.storage;
-    if (!isInUse && found?.guest === guestUid) await driver.destroy?.(to);
+    if (found?.guest !== guestUid || found.replicaOf !== undefined) continue;
+    if (guest !== undefined && storageInStatus(guest, to.volume) === to.storage) {
+      const [state] = await driver.inspect([to]);
+      if (driver.replication === undefined || state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run) continue;
+    }
+    await driver.destroy?.(to);
   }
 }

@@ -6,7 +6,7 @@ import type { GuestLock } from "../runtime/index.ts";
 import { Attempt } from "./attempt.ts";
 import { Journals } from "./journal.ts";
 import { obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
-import type { MoveParts } from "./parts.ts";
+import { type MoveParts, storageInStatus } from "./parts.ts";
 import type { Obstacle } from "./reports.ts";
 import { decide, finish } from "./settle.ts";
 import { sweep, sweepFingerprint } from "./sweep.ts";
@@ -42,9 +42,8 @@ export class VolumeMoves {
     this.#settles = new TaskRunner({ name: "volume-move-ends", clock, backoff: () => OTHERWISE, onEnd });
     this.#sweeps = new TaskRunner({ name: "volume-sweeps", clock, onEnd });
     locks.addState((name) => {
-      const isUnfinished = (this.#journals.get(name)?.phase ?? "Copying") !== "Copying";
-      const damage = this.#journals.damaged.get(name);
-      return (isUnfinished || damage) && caches.guest(name)?.status?.nodeName === node
+      const [guest, damage] = [caches.guest(name), this.#journals.damaged.get(name)];
+      return guest?.status?.nodeName === node && (damage || this.#isUnfinished(guest))
         ? { operation: "UnfinishedSwitch", name: damage && `(${damage.message})` }
         : undefined;
     });
@@ -159,6 +158,14 @@ export class VolumeMoves {
   async #decide(name: string) {
     const journal = this.#journals.get(name);
     return journal && decide(this.#parts, this.#journals, journal);
+  }
+
+  /** The switch has begun, or a start would use a half-copied disk because another node has completed the move. */
+  #isUnfinished(guest: Guest): boolean {
+    const { name } = guest.metadata;
+    const { phase = "Copying", pairs = [] } = this.#journals.get(name) ?? {};
+    const isNamed = pairs.some(({ to }) => storageInStatus(guest, to.volume) === to.storage);
+    return phase !== "Copying" || (isNamed && this.#parts.guests.running(name) !== true);
   }
 
   #isBusy(name: string): boolean {
