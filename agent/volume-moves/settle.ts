@@ -74,7 +74,8 @@ async function destroyNewDisks(
     if (found?.guest !== guestUid || found.replicaOf !== undefined) continue;
     if (guest !== undefined && storageInStatus(guest, to.volume) === to.storage) {
       const [state] = await driver.inspect([to]);
-      if (driver.replication === undefined || state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run) continue;
+      const isReplaced = state?.tookOverAt !== undefined || (state?.stamp?.run ?? 0) > run;
+      if (isReplaced || driver.shared || driver.replication === undefined) continue;
     }
     await driver.destroy?.(to);
   }
