@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
-import { classify } from "../../lib/errors.ts";
+import { classify, QuorateError } from "../../lib/errors.ts";
+import { runsHere } from "../owner/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
 import { Attempt } from "./attempt.ts";
 import { Journals } from "./journal.ts";
@@ -38,7 +39,12 @@ export class VolumeMoves {
     const backoff = ({ reason }: { reason: string }) => (CHEAP.includes(reason) ? OTHERWISE : AFTER_COPY);
     this.#parts = parts;
     this.#journals = new Journals(host, namespace);
-    this.#moves = new TaskRunner({ name: "volume-moves", clock, backoff, onEnd });
+    const onMoveEnd: typeof onEnd = (guest, task) => {
+      // A machine that ends right after the switch keeps its old disks, so the same move may be due again.
+      if (task.error === undefined) void this.#moves.cancel(guest);
+      onEnd(guest, task);
+    };
+    this.#moves = new TaskRunner({ name: "volume-moves", clock, backoff, onEnd: onMoveEnd });
     this.#settles = new TaskRunner({ name: "volume-move-ends", clock, backoff: () => OTHERWISE, onEnd });
     this.#sweeps = new TaskRunner({ name: "volume-sweeps", clock, onEnd });
     locks.addState((name) => {
@@ -117,7 +123,7 @@ export class VolumeMoves {
   }
 
   async #move(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { locks, moveReports } = this.#parts;
+    const { drivers, locks, moveReports } = this.#parts;
     const { name } = guest.metadata;
     using lock: GuestLock = await locks.acquire(name, MOVE, signal);
     try {
@@ -125,7 +131,10 @@ export class VolumeMoves {
       this.#attempts.set(name, attempt);
       await attempt.run();
     } catch (error) {
-      throw lock.signal.aborted ? classify(lock.signal.reason) : error;
+      if (lock.signal.aborted) throw classify(lock.signal.reason);
+      const { process, mirrorId } = this.#journals.get(name) ?? {};
+      const hasEnded = process && mirrorId !== undefined && !(await runsHere(drivers, process).catch(() => true));
+      throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);
       // What fails here is left to `#settleLater`. Removing the new disks needs no lock, so a start does not wait for it.
