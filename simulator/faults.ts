@@ -65,6 +65,11 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "agent.restart": (op, world) => world.host(node(op)).restartAgent(),
   /** The guest ends by itself on that node. */
   "guest.panic": (op, world) => world.guests.panic(String(op.service), node(op)),
+  /** It also ends a paused machine. */
+  "guest.kill": (op, { guests }) => {
+    guests.dismiss(String(op.service), node(op));
+    guests.panic(String(op.service), node(op));
+  },
   "agent.kill": (op, world) => world.host(node(op)).killAgent(),
   "agent.start": (op, world) => world.host(node(op)).startAgent(),
   /** Starts the agent only where none runs. */

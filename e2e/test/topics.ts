@@ -80,6 +80,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "each fault at each step of a live migration, in virtual time",
     also: ["simulator/live/live.test.ts"],
   },
+  "moves-simulated": {
+    about: "each fault at each step of a storage move, in virtual time",
+    also: ["simulator/storage-moves/storage-moves.test.ts"],
+  },
   "sites-simulated": {
     about: "each fault at each step of a promotion, with two clusters in virtual time",
     also: ["sites", "double-runs", "protection"].map((name) => `simulator/sites/${name}.test.ts`),

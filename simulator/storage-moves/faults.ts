@@ -11,7 +11,7 @@ export function moveFaults(service: string, other: string): Record<string, LiveF
     ...Object.fromEntries(general),
     "the source's pools fill up": { ...fill("$source"), boots: true },
     "the target's pools fill up": fill("$target"),
-    "the guest fails": { ops: [{ op: "guest.panic", service, node: "$source" }], boots: true },
+    "the guest fails": { ops: [{ op: "guest.kill", service, node: "$source" }], boots: true },
     "the guest is started": { ops: [{ op: "service.want", service, state: "started" }] },
     "the guest is migrated live": { ops: [migrate("live")] },
     "the guest is relocated": { ops: [migrate("restart")], boots: true },

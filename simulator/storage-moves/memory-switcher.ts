@@ -105,29 +105,34 @@ export class MemorySwitcher implements DiskSwitcher {
   }
 
   async settle({ name }: { name: string }, id: string): Promise<boolean> {
-    const open = await this.#ask(name);
-    open.mirrors.clear();
-    return open.switchedIn === id;
+    const open = await this.#askIfRunning(name);
+    open?.mirrors.clear();
+    return open?.switchedIn === id;
   }
 
   async resume({ name }: { name: string }, storages: Readonly<Record<string, string>>): Promise<void> {
     const { disks, guests, node } = this.#parts;
     if (disks.openOn(name, node)?.isPaused) reached(disks, "resume", name, node);
-    const open = await this.#ask(name);
+    const open = await this.#askIfRunning(name);
+    if (!open?.isPaused) return;
     const writer = disks.writers.get(name);
     const isWrong = Object.entries(storages).some(([volume, storage]) => open.storages.get(volume) !== storage);
     if (writer !== undefined && isWrong) disks.observer?.lacksDisks(writer, node);
-    if (!open.isPaused) return;
     open.isPaused = false;
     if (guests.resume(name, node)) disks.resumed(name, node);
   }
 
   /** A command to the machine's monitor. */
   async #ask(name: string): Promise<OpenDisks> {
+    const open = await this.#askIfRunning(name);
+    if (open === undefined) throw new QuorateError("GuestNotRunning", `${name} does not run on ${this.#parts.node}`);
+    return open;
+  }
+
+  async #askIfRunning(name: string): Promise<OpenDisks | undefined> {
     const { disks, guests, node, agent } = this.#parts;
     await agent.sleep(COMMAND_MS);
     const open = disks.openOn(name, node);
-    if (open === undefined) throw new QuorateError("GuestNotRunning", `${name} does not run on ${node}`);
     if (guests.hangs(name, node)) throw new QuorateError("CommandTimeout", `${name} does not answer`);
     return open;
   }

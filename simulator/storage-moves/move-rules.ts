@@ -11,7 +11,6 @@ import {
 } from "../../crds/index.ts";
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
-import { contentsOf } from "../disks/pool.ts";
 import { isTorn } from "../disks/records.ts";
 import type { Leak } from "../protection/leaks.ts";
 import type { Stage } from "../stage.ts";
@@ -72,14 +71,14 @@ export function leftOfMoves(world: Stage, lacksData: (guest: string) => boolean)
   });
 }
 
-/** A complete disk on a former storage may stay on a host that has no other. */
+/** A complete disk on a former storage may stay on a host that has no other. A half-copied one may stay nowhere. */
 function strays({ disks, nodes }: Stage, { volumes }: Writer, guest: Guest): Leak[] {
   const ids = volumes.filter(({ volume }) => volumesOf(guest).some(({ name }) => name === volume));
   return disks.pools.flatMap((pool) =>
     ids.flatMap((id) => {
       const [stray, valid] = [pool.find(id), disks.at(pool.node).find(id)];
-      if (!nodes.has(pool.node) || stray === undefined || stray === valid) return [];
-      if (valid === undefined && !contentsOf(stray).some(isTorn)) return [];
+      if (!nodes.has(pool.node) || stray === undefined) return [];
+      if ((valid === undefined || stray === valid) && !isTorn(stray.content)) return [];
       return { node: pool.node, what: `${volumeName(id)} on ${pool.storage}` };
     }),
   );

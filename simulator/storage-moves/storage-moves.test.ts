@@ -1,0 +1,94 @@
+/** Storage moves with the shipped agents and controllers. The long form has each fault at each step. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LONG } from "../../lib/testing/long.ts";
+import { parseScenario } from "../scenario.ts";
+import { simulate } from "../testing/thread.ts";
+import { moveFaults } from "./faults.ts";
+import { MOVE_STEPS } from "./steps.ts";
+
+const service = "m101";
+const FAULTS = moveFaults(service, "node2");
+const op = (name, fields = {}) => ({ op: name, service, ...fields });
+const move = (storage = "fast") => op("volume.move", { storage });
+const at = (step, ...ops) => ({ op: "volume.at", step, ops });
+const power = (node, on) => ({ op: "node.power", node, on });
+
+/** The simulator's rules check the data at each start, each copy after each write, and leaks at the end. @returns the events of a kind */
+async function play(steps, end, guest = {}) {
+  const node = { power: true, network: true };
+  const jobs = { node3: { schedule: "daily" } };
+  const machine = { node: "node1", machine: true, hot_plug: true, volumes: 2, writes_every: 1, jobs, ...guest };
+  const events = await simulate(
+    parseScenario({
+      ...{ timings: "quorate", cluster: { transfer_network: true }, settled_at: end - 1, end_time: end },
+      setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },
+      steps: [...Object.values(steps).map((ops) => [ops].flat()), [{ op: "delay" }]],
+      step_times: [...Object.keys(steps).map(Number), end - 1],
+    }),
+  );
+  assert.deepEqual(
+    events.filter((event) => event.class === "violation"),
+    [],
+  );
+  return (kind) => events.filter((event) => event.kind === kind);
+}
+
+const moved = (of) => of("data.moved").map(({ node, storage }) => `${node} ${storage}`);
+const starts = (of) => of("data.start").map(({ node }) => node);
+
+/** The fault strikes at the step. The final restart shows that nothing of the move holds the guest. */
+async function survives(name, step, before = []) {
+  const fault = FAULTS[name];
+  const restartAt = (LONG ? 70 : 32) + (fault.seconds ?? 0);
+  const steps = { 7: before, 12: [{ op: "volume.at", step, ...fault }, move()] };
+  const of = await play({ ...steps, [restartAt]: op("guest.request", { action: "Restart" }) }, restartAt + 12);
+  const struck = of("inject").filter(({ t, cmd }) => t > 12 && cmd.op === fault.ops[0].op);
+  assert.ok(struck.length > 0, "the fault has struck");
+  assert.ok(of("data.start").at(-1).t > restartAt, "it can be restarted");
+  if (!fault.boots) assert.equal(starts(of).length, 2, "it has not booted in between");
+  const storage = of("data.moved").at(-1)?.storage ?? "tank";
+  assert.equal(storage, name === "the edit is reverted" ? "tank" : "fast");
+  return of;
+}
+
+test("a machine moves with its snapshot and back, never boots, and fails over afterwards", async () => {
+  const steps = { 7: op("snapshot.take"), 12: move(), 30: move("tank"), 48: power("node1", false) };
+  const of = await play({ ...steps, 75: power("node1", true) }, 95);
+  assert.deepEqual(moved(of), ["node1 fast", "node1 fast", "node1 tank", "node1 tank"]);
+  assert.deepEqual(starts(of), ["node1", "node3"]);
+});
+
+test("a guest that cannot switch disks moves when it is stopped, and loses nothing", async () => {
+  const want = (state) => op("service.want", { state });
+  const of = await play({ 8: move(), 14: want("stopped"), 30: want("started") }, 40, { machine: false });
+  assert.ok(of("data.moved")[0].t > 14);
+  const { record, newest } = of("data.start")[1];
+  assert.equal(record, newest);
+});
+
+test("a host that returns destroys its half-copied disks, although the move was completed elsewhere", async () => {
+  const steps = { 8: [at("seed", power("$source", false)), move()], 45: op("job.delete", { target: "node3" }) };
+  const of = await play({ ...steps, 65: power("node1", true) }, 100);
+  assert.deepEqual(moved(of), ["node3 fast", "node3 fast"]);
+});
+
+const SHORT = [
+  ...["copy", "last", "switched", "recorded"].map((step) => ["the source loses power", step]),
+  ...["switch", "switched"].map((step) => ["the source's agent dies", step]),
+  ["the source's agent restarts without the API server", "switched"],
+  ["the target loses power", "last"],
+  ["the guest fails", "switched"],
+  ["the guest is stopped", "seed"],
+  ["the guest is migrated live", "copy"],
+  ["the edit is reverted", "seed"],
+];
+// These lose the edit, or need a person.
+const LEFT_OUT = ["the store is restored", "the Guest is applied again"];
+const ALL = Object.keys(FAULTS).flatMap((name) => (LEFT_OUT.includes(name) ? [] : MOVE_STEPS.map((s) => [name, s])));
+
+for (const [name, step] of LONG ? ALL : SHORT) test(`${name} at ${step}`, () => survives(name, step));
+
+for (const step of LONG ? MOVE_STEPS : [])
+  test(`with a snapshot, the source loses power at ${step}`, () =>
+    survives("the source loses power", step, op("snapshot.take")));
