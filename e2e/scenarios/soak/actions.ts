@@ -2,11 +2,19 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { execa } from "execa";
-import type { Backup, Guest, RecoveryPoint } from "../../../crds/index.ts";
+import {
+  type Backup,
+  findCondition,
+  type Guest,
+  type RecoveryPoint,
+  VOLUMES_MOVED,
+  volumeMoves,
+} from "../../../crds/index.ts";
 import { waitFor } from "../../../lab/index.ts";
 import { systemClock as clock } from "../../../lib/clock.ts";
 import type { Random } from "../../../simulator/random.ts";
 import { HOSTS, MACHINE, STORE } from "../all-features.ts";
+import { recordsOnDisk } from "./audit.ts";
 import { isWithin, type Span } from "./ledger.ts";
 import { type Saved, type Soak, type Subject, until } from "./soak.ts";
 
@@ -57,6 +65,17 @@ async function during(soak: Soak, random: Random, begin: string, end: string): P
   } finally {
     await until(end, () => soak.east.quorate(end));
   }
+}
+
+async function moveVolume({ east }: Soak, guest: string, volume: string, value: string): Promise<void> {
+  const get = () => east.get<Guest>("guest", guest);
+  const path = `/spec/volumes/${(await get()).spec.volumes?.findIndex(({ name }) => name === volume)}/storageName`;
+  await east.kubectl(`patch guest ${guest} --type=json -p ${JSON.stringify([{ op: "replace", path, value }])}`);
+  await until(`the move of ${guest} to ${value}`, async () => {
+    const found = await get();
+    assert.deepEqual(volumeMoves(found), [], findCondition(found, VOLUMES_MOVED)?.message);
+    return true;
+  });
 }
 
 export const ACTIONS = {
@@ -196,6 +215,27 @@ export const ACTIONS = {
     const path = `/spec/volumes/${(await machine()).spec.volumes?.findIndex((volume) => volume.name === name)}`;
     await patch({ op: "test", path: `${path}/name`, value: name }, { op: "remove", path });
     await until(`the release of volume ${name}`, async () => !(await has(`volume/${name}`)));
+  },
+
+  /** A mirrored guest cannot move, so a clone of the machine does. */
+  "storage move": async (soak, _, random) => {
+    const { east, subjects } = soak;
+    const snapshot = random.pick(savedOf(subjects.find(({ name }) => name === MACHINE) ?? assert.fail(), "snapshot"));
+    const name = soak.newName("moved");
+    const untilState = (state: string) =>
+      east.kubectl(`wait guest/${name} --for=jsonpath={.status.state}=${state} --timeout=90s`);
+    await east.quorate(`clone ${snapshot.name} ${name}`);
+    try {
+      await east.quorate(`start ${name}`);
+      await untilState("Running");
+      for (const storage of ["tank", "trees"]) await moveVolume(soak, name, "records", storage);
+    } finally {
+      await until(`the stop of ${name}`, () => east.quorate(`stop ${name}`).then(() => untilState("Stopped")));
+    }
+    const records = await recordsOnDisk(soak, name, true);
+    if (!isWithin(records, snapshot))
+      throw new Violation(`after two moves, ${name} had ${records} records, not ${JSON.stringify(snapshot)}`);
+    await east.quorate(`remove ${name} --confirm ${name}`);
   },
 
   "helm upgrade": ({ east: { lab } }, _, random) => {

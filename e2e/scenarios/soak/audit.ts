@@ -9,9 +9,17 @@ import { log, type Soak, until } from "./soak.ts";
 
 /** One for each of two jobs, the mirror and the backups, and the next of each while it runs. */
 const MOST_SNAPSHOTS = 8;
-const JOURNALS = ["moves", "arriving", "restores", "sources", "takeover", "volume-sources"].map(
+const JOURNALS = ["moves", "arriving", "restores", "sources", "takeover", "volume-moves", "volume-sources"].map(
   (name) => `/var/lib/quorate/${name}`,
 );
+
+/** Of a guest that was made from the machine or the container. */
+export async function recordsOnDisk({ east }: Soak, guest: string, isMachine: boolean): Promise<number> {
+  const { nodeName = "", vmid } = (await east.get<Guest>("guest", guest)).status ?? {};
+  const file = isMachine ? "records/live/disk.raw" : "root/live/records";
+  const count = ["-acE", "(^|record )[0-9]+", `/srv/btrfs/vm-${vmid}-${file}`];
+  return Number(await east.lab.host(nodeName).output("grep", count));
+}
 
 export async function requireRestorableBackups(soak: Soak): Promise<void> {
   const { east } = soak;
@@ -25,10 +33,7 @@ export async function requireRestorableBackups(soak: Soak): Promise<void> {
   for (const { metadata, spec } of listed) {
     const name = soak.newName("restored");
     await east.quorate(`backup restore ${metadata.name} --as ${name}`);
-    const { nodeName = "", vmid } = (await east.get<Guest>("guest", name)).status ?? {};
-    const file = spec.guestName === MACHINE ? "records/live/disk.raw" : "root/live/records";
-    const count = ["-acE", "(^|record )[0-9]+", `/srv/btrfs/vm-${vmid}-${file}`];
-    const records = Number(await east.lab.host(nodeName).output("grep", count));
+    const records = await recordsOnDisk(soak, name, spec.guestName === MACHINE);
     // The action may have failed although its backup completed.
     const span = saved.find((each) => each.name === metadata.name) ?? { least: 1, most: Infinity };
     assert.ok(isWithin(records, span), `${metadata.name} has ${records} records, not ${JSON.stringify(span)}`);
