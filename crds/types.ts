@@ -1868,6 +1868,10 @@ export interface AgentStatus {
    */
   version?: string;
   /**
+   * Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
+   */
+  movesVolumes?: boolean;
+  /**
    * DaemonSet: a pod on the host. SystemdUnit: a unit of a host that is no Kubernetes node.
    */
   mode?: "DaemonSet" | "SystemdUnit";

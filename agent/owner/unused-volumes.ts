@@ -1,4 +1,4 @@
-import { type Guest, isNewestOn, unusedVolumes } from "../../crds/index.ts";
+import { type Guest, isNewestOn, placedSpec, unusedVolumes } from "../../crds/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { newestCompleteSet } from "../replication/index.ts";
 import type { GuestVolume, Storages, VolumeState } from "../storage/index.ts";
@@ -29,5 +29,6 @@ export async function withoutUnusedGaps(guest: Guest, { node, clock, storages }:
       await storages.of(ref.storage)?.replication?.setAside(ref, clock.wallMs());
   }
   const volumes = (guest.status?.volumes ?? []).filter(({ name }) => !gaps.has(name));
-  return { ...guest, status: { ...guest.status, volumes } };
+  // The new disk is created where the status had the old one.
+  return { ...guest, spec: placedSpec(guest), status: { ...guest.status, volumes } };
 }

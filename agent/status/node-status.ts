@@ -176,6 +176,7 @@ function agentStatus(
   const isSame = known?.bootId === bootId && known.version === release;
   return {
     version: release,
+    movesVolumes: true,
     mode,
     bootId,
     lastSeenTime: (isSame ? known.lastSeenTime : undefined) ?? wall,

@@ -9,8 +9,9 @@ import { type Disk, type DiskMirrors, type GuestDefinition, guestDefinition } fr
 import { runsHere } from "../owner/index.ts";
 import { type ReplicationParts, targetOf } from "../replication/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
+import { requireNoRestore } from "../snapshots/index.ts";
 import { type GuestVolume, stampOfRun } from "../storage/index.ts";
-import type { CopyOptions, DiskPair } from "./disk-copier.ts";
+import type { CopyOptions, DiskPair, SyncMode } from "./disk-copier.ts";
 import type { Journal, Journals } from "./journal.ts";
 import { copyingJobs, type MoveView, obstacleTo, obstacleToRuns, waiting } from "./obstacles.ts";
 import { driverOf, type MoveParts, retire } from "./parts.ts";
@@ -49,6 +50,10 @@ export class Attempt {
     this.#lock = lock;
   }
 
+  get hasSharedTarget(): boolean {
+    return this.moves.some(({ targetStorageName }) => this.#parts.storages.of(targetStorageName)?.shared);
+  }
+
   /** Ends with a journal that says what to do next, or fails before there is one. */
   async run(): Promise<void> {
     const { drivers } = this.#parts;
@@ -63,7 +68,7 @@ export class Attempt {
     await this.#copy(isRunning);
     if (mirrors !== undefined) await this.#retrying(() => this.#seed().then(() => this.#lastRuns()));
     else {
-      await this.#retrying(() => this.#seed());
+      await this.#retrying(() => this.#seed(isRunning));
       if (isRunning) await this.#syncStopped();
       await this.#lastRuns();
     }
@@ -108,6 +113,7 @@ export class Attempt {
       const size = Math.max(sizeBytes, sizes?.get(volume) ?? 0);
       return [{ from, to: { ...from, storage: target }, sizeBytes: size, fileSystem }];
     });
+    await requireNoRestore(parts.host, this.#definition.vmid);
     this.#sources = await Promise.all(pairs.map((pair) => sourceOf(parts, view, pair)));
     await requireSpace(parts, this.#sources);
     // It is from an earlier move. If that was complete on a node that then failed, it has the guest's last writes there.
@@ -137,6 +143,7 @@ export class Attempt {
     const [{ copier, clock }, mirrors, { signal }] = [this.#parts, this.#mirrors, this.#lock];
     this.#show("Copying");
     for (const { pair, snapshots } of this.#sources) {
+      if (this.hasSharedTarget) await this.#confirm();
       this.#disks.push(await copier.create(pair, snapshots, this.#copying(pair, "Copying")));
       // A run stamps its snapshots only if all disks record the same run.
       const run = currentRun(this.#guest);
@@ -151,7 +158,7 @@ export class Attempt {
       signal,
     );
     const source = mirrors ? "Tracked" : isRunning ? "Snapshot" : "AtRest";
-    for (const { pair } of synced) await copier.sync(pair, source, this.#copying(pair, "Copying"));
+    await this.#sync(synced, source, "Copying");
     await mirrors?.start(this.#disks);
     await this.#converge("Copying");
   }
@@ -171,8 +178,8 @@ export class Attempt {
     }
   }
 
-  /** Sends the new disks alone, while the jobs continue. */
-  async #seed(): Promise<void> {
+  /** Sends the new disks alone, while the jobs continue. @param isBehind the guest writes to the old disks, and no mirror follows */
+  async #seed(isBehind = false): Promise<void> {
     const { clock, replication, slots, moveReports } = this.#parts;
     const [view, { signal }] = [await this.#confirm(), this.#lock];
     const volumes = this.#replicated(view);
@@ -187,10 +194,14 @@ export class Attempt {
         this.#show("Replicating");
         using _slot = await slots.take("Full", signal);
         await this.#converge();
+        // A copy is dated by its run.
+        if (isBehind) await this.#sync(this.#sources, "Snapshot", "Copying").then(() => this.#show("Replicating"));
         // What the target has on that storage is from an earlier move.
         const settings = { setAsideOnNodeName: targetOf(job) };
         const limit = job.spec.bandwidth !== undefined && { bytesPerSecond: bytesOf(job.spec.bandwidth) };
-        await replication.sendMoved(job, view.guest, { volumes, settings, ...limit }, own, signal);
+        // Disks that are of different moments must not form a set.
+        for (const set of isBehind ? volumes.map((volume) => [volume]) : [volumes])
+          await replication.sendMoved(job, view.guest, { volumes: set, settings, ...limit }, own, signal);
       }
       if (this.#mirrors === undefined || clock.elapsedMs() - began < QUICK_RUN_MS) return;
     }
@@ -198,7 +209,7 @@ export class Attempt {
 
   /** A controller restarts the container when the status shows this phase. The lock then delays its start. */
   async #syncStopped(): Promise<void> {
-    const { clock, copier, guests } = this.#parts;
+    const { clock, guests } = this.#parts;
     const { name, namespace } = this.#definition;
     await this.#untilOnlyRuns();
     await this.#lock.convert({ operation: "VolumeMoveRestart" });
@@ -210,7 +221,14 @@ export class Attempt {
     }
     await this.#requireStopped();
     this.#show("Switching");
-    for (const { pair } of this.#sources) await copier.sync(pair, "AtRest", this.#copying(pair, "Switching"));
+    await this.#sync(this.#sources, "AtRest", "Switching");
+  }
+
+  async #sync(sources: readonly Source[], mode: SyncMode, phase: "Copying" | "Switching"): Promise<void> {
+    for (const { pair } of sources) {
+      if (this.hasSharedTarget) await confirmedView(this.#parts, this.#guest);
+      await this.#parts.copier.sync(pair, mode, this.#copying(pair, phase));
+    }
   }
 
   /** Afterwards nothing else uses the disks, and each target has a snapshot of the old and the new ones at one moment. */

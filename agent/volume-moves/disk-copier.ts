@@ -15,6 +15,8 @@ export interface CopyOptions {
   readonly onProgress?: (copiedBytes: number, totalBytes?: number) => void;
 }
 
+export type SyncMode = "AtRest" | "Snapshot" | "Tracked";
+
 /** Copies a guest's own disk to another storage of its host. It never changes the content of `from`. */
 export interface DiskCopier {
   /**
@@ -27,7 +29,7 @@ export interface DiskCopier {
    * @param source `AtRest`: nothing writes to it. `Snapshot`: a container writes to it, so a temporary snapshot is read. `Tracked`: a machine
    * writes to it, and a mirror copies each block again that is written after this call began
    */
-  sync(pair: DiskPair, source: "AtRest" | "Snapshot" | "Tracked", options: CopyOptions): Promise<void>;
+  sync(pair: DiskPair, source: SyncMode, options: CopyOptions): Promise<void>;
   /** Makes what was written to a disk that `create` returned part of its next snapshot. */
   flush(disk: Disk): Promise<void>;
   /** Removes what an interrupted call has left, apart from `to`. It can be repeated. */

@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import {
   type Cluster,
+  type ClusterNode,
   type Guest,
   type HAResource,
   nodeOfDisk,
@@ -18,6 +19,7 @@ export interface MoveView {
   readonly node: string;
   readonly guest: Guest;
   readonly cluster: Cluster;
+  readonly nodes: readonly ClusterNode[];
   /** Those of the guest. */
   readonly jobs: readonly ReplicationJob[];
   readonly record: HAResource["status"];
@@ -41,6 +43,9 @@ export function obstacleTo(moves: readonly VolumeMove[], view: MoveView): Obstac
     const message = `volume "${name}" cannot move to storage "${to}": it has the dataset or path of "${from}"; choose another`;
     return { reason: "NotSupported", message };
   }
+  // After a failover, it would start the guest from the incomplete disk on the spec's storage.
+  const old = view.nodes.find(({ status }) => status?.agent !== undefined && status.agent.movesVolumes !== true);
+  if (old !== undefined) return waiting(`the agent of ${old.metadata.name} is of an earlier release; upgrade it`);
   if (isSpecRestored)
     return waiting("the spec may be from a backup of etcd; apply the current one, or restart the guest to accept it");
   if ((record?.targetNodeName ?? node) !== node) return waiting("the guest is being migrated");
@@ -81,5 +86,8 @@ export function obstacleToRuns(view: MoveView): Obstacle | undefined {
       each.status.jobId === undefined ||
       (hasCopies && (copyOnTarget(each) === undefined || (each.status.failCount ?? 0) > 0)),
   );
-  return job && waiting(`ReplicationJob "${job.metadata.name}" needs a successful run; repair or suspend it`);
+  return (
+    job &&
+    waiting(`ReplicationJob "${job.metadata.name}" needs a successful run; repair it, or suspend it and lose its copy`)
+  );
 }

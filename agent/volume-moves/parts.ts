@@ -11,7 +11,10 @@ import type { DiskCopier } from "./disk-copier.ts";
 import type { MoveReports } from "./reports.ts";
 
 export interface MoveParts extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log"> {
-  readonly caches: Pick<NodeCaches, "cluster" | "continues" | "guest" | "guests" | "jobs" | "readable" | "record">;
+  readonly caches: Pick<
+    NodeCaches,
+    "cluster" | "continues" | "guest" | "guests" | "jobs" | "nodes" | "readable" | "record"
+  >;
   readonly storages: Pick<Storages, "of" | "replicatedVolumes">;
   readonly drivers: Pick<Guests, "quiesce" | "states" | "switcher">;
   readonly guests: Pick<GuestWatch, "latest" | "reportNow" | "running">;

@@ -8,7 +8,7 @@ import { type MoveParts, retire, storageInStatus } from "./parts.ts";
 export function sweepFingerprint({ node, inventory }: MoveParts, guest: Guest): string | undefined {
   const { volumeMoves: shown, volumes = [], nodeName } = guest.status ?? {};
   if (shown === undefined && !volumes.some(({ moveCount }) => moveCount)) return undefined;
-  const [disks, moves] = [inventory.disksOf(guest), volumeMoves(guest)];
+  const [disks, moves] = [inventory.disksOf(guest), possibleMoves(guest)];
   const isStray = (volume: string, storage: string) =>
     storage !== storageInStatus(guest, volume) &&
     !moves.some((it) => it.name === volume && it.targetStorageName === storage);
@@ -23,7 +23,7 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
   if (read === undefined || read.metadata.uid !== uid || uid === undefined || vmid === undefined || !cluster) return;
   // After a restore of etcd, the status may name the storage that was left.
   const [guest, isOwner] = [await memory.complete(read, false), read.status?.nodeName === node];
-  const moves = volumeMoves(guest);
+  const moves = possibleMoves(guest);
   for (const { name: volume, storageName } of volumesOf(guest)) {
     if (storageInStatus(read, volume) !== storageName) continue;
     const [valid] = (await storages.of(storageName)?.inspect([{ vmid, volume }])) ?? [];
@@ -45,6 +45,12 @@ export async function sweep(parts: MoveParts, { metadata: { name, uid } }: Guest
       log.info({ guest: name, volume, storage }, "the volume was removed from a storage that it does not use");
     }
   }
+}
+
+/** An edit that is reverted during the switch cannot stop it, so a move counts until the guest's node has withdrawn it. */
+function possibleMoves(guest: Guest): { name: string; targetStorageName: string }[] {
+  const moves = [...volumeMoves(guest), ...(guest.status?.volumeMoves ?? [])];
+  return moves.map(({ name, targetStorageName }) => ({ name, targetStorageName }));
 }
 
 /** A disk without a lineage, such as a shared one, is neither newer nor older than another. */

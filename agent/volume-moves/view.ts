@@ -9,7 +9,16 @@ export async function viewOf({ node, caches, memory }: MoveParts, guest: Guest):
   if (cluster === undefined) throw new QuorateError("ClusterNotFound", "the Cluster is not known on this node");
   const jobs = caches.jobs().filter(({ spec }) => spec.guestName === name);
   const isSpecRestored = await memory.keepsDevices(guest, cluster);
-  return { node, guest, cluster, jobs, record: caches.record(name), isMirrored: false, isSpecRestored };
+  return {
+    node,
+    guest,
+    cluster,
+    nodes: caches.nodes(),
+    jobs,
+    record: caches.record(name),
+    isMirrored: false,
+    isSpecRestored,
+  };
 }
 
 /** With the Guest and its GuestMirror read with quorum. @throws QuorateError WrongNode */

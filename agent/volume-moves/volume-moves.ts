@@ -75,7 +75,11 @@ export class VolumeMoves {
     for (const name of this.#journals.guests()) this.#settleLater(name);
     for (const name of this.#moves.keys()) if (caches.guest(name)?.status?.nodeName !== node) this.#cancel(name);
     for (const name of this.#sweeps.keys()) if (caches.guest(name) === undefined) void this.#sweeps.cancel(name);
-    if (!isQuorate || !caches.continues() || !caches.readable) return;
+    if (!isQuorate || !caches.continues() || !caches.readable) {
+      // Another node may get the guest, and create a disk at the same path.
+      for (const [name, attempt] of this.#attempts) if (attempt.hasSharedTarget) this.#cancel(name);
+      return;
+    }
     const isRestored = findCondition(caches.cluster(), STORE_WENT_BACK)?.status === "True";
     for (const guest of caches.guests()) {
       const { name } = guest.metadata;

@@ -1135,6 +1135,9 @@ spec:
                       type: string
                       maxLength: 63
                       description: Its version.
+                    movesVolumes:
+                      type: boolean
+                      description: Whether it finds a disk by the Guest's status. No volume moves to another storage until all agents do.
                     mode:
                       type: string
                       enum:
