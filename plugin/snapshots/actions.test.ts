@@ -15,7 +15,7 @@ test("a refused restore names the lock's holder, and a snapshot that is not take
 test("a clone is created on the storage that the snapshot has moved to", async () => {
   const spec = (storageName) => ({ machine: {}, volumes: [{ name: "root", storageName, size: "1Gi" }] });
   const guest = { spec: spec("third"), status: { volumes: [{ name: "root", storageName: "fast" }] } };
-  const status = { definition: spec("tank"), nodeNames: ["n1"] };
+  const status = { definition: spec("tank"), nodeName: "n1", nodeNames: ["n1"] };
   const snapshot = { metadata: { name: "a" }, spec: { guestName: "web1" }, status };
   const created = [];
   const client = {
