@@ -19,6 +19,7 @@ export const STORY = "e2e/scenarios/failover.lab.test.ts";
 const labs = (...names: string[]): string[] => names.map((name) => `e2e/scenarios/${name}.lab.test.ts`);
 const replication = (...names: string[]): string[] => names.map((name) => `agent/replication/${name}.host.test.ts`);
 
+const COPIER = "agent/volume-moves/host-copier.host.test.ts";
 const MIRROR_DATA = "agent/mirrors/receiver.host.test.ts";
 
 /** ZFS in the kernel runs in emulated machines, so each of its two volume formats takes several topics. */
@@ -38,7 +39,7 @@ function kernelZfs(storage: "zfs" | "zvol"): Record<string, Topic> {
     [`${storage}-driver`]: {
       about: `the storage contract, resume, bookmarks and encryption ${on}`,
       only: replication("kernel-zfs"),
-      also: ["agent/storage/zfs/zfs-conformance.host.test.ts"],
+      also: ["agent/storage/zfs/zfs-conformance.host.test.ts", ...(storage === "zfs" ? [COPIER] : [])],
       env,
     },
   };
@@ -155,6 +156,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   "file-systems": {
     about: "the volumes of containers on ZFS in user space: archives, quotas, copies, restores and backups",
     only: FILE_SYSTEMS,
+    also: [COPIER],
   },
   "file-systems-btrfs": {
     about: "the volumes of containers on btrfs",
