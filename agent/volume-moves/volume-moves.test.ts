@@ -12,7 +12,7 @@ test("a damaged journal holds only its guest, until the file is removed", async 
   const file = `${PATHS.volumeMoves}/ns.web1.json`;
   await host.writeFileAtomic(file, "{", { mode: 0o600 });
   const locks = new GuestLocks(clock);
-  const caches = { guest: () => ({ status: { nodeName: "n1" } }) };
+  const caches = { guest: (name) => ({ metadata: { name }, status: { nodeName: "n1" } }) };
   const moveReports = new MoveReports(clock);
   const moves = new VolumeMoves({ host, namespace: "ns", node: "n1", clock, locks, caches, moveReports });
   const whyNoStart = (guest) => locks.whyBusy(guest, { operation: "Start" });

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { findCondition, type Guest, STORE_WENT_BACK, volumeMoves } from "../../crds/index.ts";
 import { TaskRunner } from "../../kube/index.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
+import { guestDefinition } from "../guests/index.ts";
 import { runsHere } from "../owner/index.ts";
 import type { GuestLock } from "../runtime/index.ts";
 import { Attempt } from "./attempt.ts";
@@ -127,7 +128,7 @@ export class VolumeMoves {
   }
 
   async #move(guest: Guest, signal: AbortSignal): Promise<void> {
-    const { drivers, locks, moveReports } = this.#parts;
+    const { drivers, locks, moveReports, namespace } = this.#parts;
     const { name } = guest.metadata;
     using lock: GuestLock = await locks.acquire(name, MOVE, signal);
     try {
@@ -136,8 +137,8 @@ export class VolumeMoves {
       await attempt.run();
     } catch (error) {
       if (lock.signal.aborted) throw classify(lock.signal.reason);
-      const { process, mirrorId } = this.#journals.get(name) ?? {};
-      const hasEnded = process && mirrorId !== undefined && !(await runsHere(drivers, process).catch(() => true));
+      const hadMirrors = this.#journals.get(name)?.mirrorId !== undefined;
+      const hasEnded = hadMirrors && !(await runsHere(drivers, guestDefinition(guest, namespace)).catch(() => true));
       throw hasEnded ? new QuorateError("Aborted", "the machine has stopped") : error;
     } finally {
       this.#attempts.delete(name);

@@ -122,6 +122,19 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
     await assertUndisturbed();
   });
 
+  it("is refused by a storage without space, and leaves no disk there", async () => {
+    const zfs = (...args: string[]) =>
+      scene()
+        .lab.host("n1")
+        .output("zfs", [...args, "tank/guests"]);
+    await zfs("set", "quota=1M");
+    await assert.rejects(plugin("move-disk", NAME, "root", "--to", "tank"), /free space/);
+    await plugin("move-disk", NAME, "root", "--to", "old");
+    await until("the clean-up", async () => !(await zfs("list", "-r")).includes("-root"));
+    await zfs("set", "quota=none");
+    await assertUndisturbed();
+  });
+
   it("leads to ZFS, to shared storage and back", async () => {
     for (const name of ["tank", SHARED, "new"]) {
       await move(name);
