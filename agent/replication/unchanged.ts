@@ -114,6 +114,8 @@ function confirmable(
 
 /** Versions never change, so a comparison stays true. By host, then by job and volume: the last two ids that had the same content. */
 const compared = new WeakMap<Host, Map<string, string>>();
+/** Beyond this, the least recently used comparison is dropped, so those of deleted jobs do not accumulate. */
+export const MOST_COMPARED = 4096;
 
 /** Whether the disk had the content of this version when it was observed. Other jobs may have taken snapshots since that version. */
 export async function hasContentOf(
@@ -129,8 +131,10 @@ export async function hasContentOf(
     return later.every(({ writtenBytes }) => writtenBytes === 0);
   const known = compared.get(host) ?? new Map<string, string>();
   const [key, pair] = [`${job} ${volumeName(state.id)}`, `${version.id} ${newest.id}`];
-  if (known.get(key) === pair) return true;
-  if ((await storage?.isSame?.(state.id, version, newest)) !== true) return false;
-  compared.set(host, known.set(key, pair));
+  compared.set(host, known);
+  if (known.get(key) !== pair && (await storage?.isSame?.(state.id, version, newest)) !== true) return false;
+  known.delete(key);
+  known.set(key, pair);
+  if (known.size > MOST_COMPARED) known.delete(known.keys().next().value ?? "");
   return true;
 }
