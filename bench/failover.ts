@@ -3,7 +3,7 @@
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../e2e/scenarios/shared-guest.ts";
 import { witnessOf } from "../e2e/scenarios/twice.ts";
 import { type Lab, labUp, waitFor } from "../lab/index.ts";
-import type { Installed } from "../lab/installed/index.ts";
+import type { Installed, Manifest } from "../lab/installed/index.ts";
 import { systemClock } from "../lib/clock.ts";
 import { LOSSES, type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } from "./losses.ts";
 import { machine, number } from "./table.ts";
@@ -13,8 +13,9 @@ const LIVES_ON: readonly Loss[] = [LOSSES.network, LOSSES.corosync];
 const RECOVERED_WITHIN_MS = 120_000;
 /** After the installation, the hosts still have much to do. */
 const SETTLE_MS = 30_000;
+const PAIR = { folder: "examples/two-hosts", hosts: ["n1", "n2"], values: ["qnetd.enabled=true"] };
 
-/** @param options.losses keys of `LOSSES`. @param options.timings of the Cluster's spec */
+/** @param options.losses keys of `LOSSES`. @param options.timings of the Cluster's spec. @param options.hosts two get a QDevice */
 export async function failover(options: {
   runs: number;
   hosts: number;
@@ -24,14 +25,24 @@ export async function failover(options: {
   const { runs, hosts } = options;
   const losses = lossesNamed(options.losses);
   const progress = (line: string) => process.stderr.write(`    ${line}\n`);
-  const lab = await labUp({ hosts, name: "failovers", onReset: { reboot: false, delaySeconds: 0 }, progress });
+  const isPair = hosts === 2;
+  const onReset = { reboot: false, delaySeconds: 0 };
+  const lab = await labUp({ hosts: isPair ? 3 : hosts, services: isPair, name: "failovers", onReset, progress });
   try {
-    const installed = await installSharedGuest(lab, (object) =>
-      object.kind === "Cluster" ? { ...object, spec: { ...object.spec, ...options.timings } } : object,
-    );
-    for (const host of lab.hosts) await untilOnline(installed, host);
+    const withTimings = (object: Manifest) =>
+      object.kind === "Cluster" ? { ...object, spec: { ...object.spec, ...options.timings } } : object;
+    const installed = await installSharedGuest(lab, withTimings, isPair ? PAIR : {});
+    const untilWhole = async () => {
+      for (const host of lab.hosts.slice(0, hosts)) await untilOnline(installed, host);
+      if (isPair) await installed.untilCondition("QDeviceConnected", RECOVERED_WITHIN_MS);
+    };
+    await untilWhole();
     await systemClock.sleep(SETTLE_MS);
-    const rows = await loseHosts({ losses, runs, progress }, (loss) => lose(loss, lab, installed));
+    const rows = await loseHosts({ losses, runs, progress }, async (loss) => {
+      const recovery = await lose(loss, lab, installed);
+      await untilWhole();
+      return recovery;
+    });
     const { recoveryBound } = (await installed.cluster()).status?.timings ?? {};
     const bound = number((recoveryBound?.milliseconds ?? 0) / 1000);
     printRecoveries(
@@ -68,6 +79,5 @@ async function lose(loss: Loss, lab: Lab, installed: Installed): Promise<Recover
   await host.heal();
   if (wasReset) await host.powerOn();
   await loss.end?.(host);
-  for (const each of lab.hosts) await untilOnline(installed, each);
   return { ordered, runs, wasReset };
 }

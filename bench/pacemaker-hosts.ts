@@ -1,9 +1,16 @@
 /** Hosts of a lab with Pacemaker, and SBD without a shared disk, as Debian has them. Nothing of Quorate runs there. */
 import { writeFileSync } from "node:fs";
+import { QDEVICE_SYNC_TIMEOUT_MS, QDEVICE_TIMEOUT_MS } from "../controllers/ha/step/index.ts";
 import { nodeList } from "../e2e/scenarios/lab-corosync.ts";
 import { type Lab, type LabHost, waitFor } from "../lab/index.ts";
 
 export const PACEMAKER_PACKAGES = ["pacemaker", "pacemaker-cli-utils", "sbd"];
+
+/** The hosts of a lab that form the cluster. */
+export interface Members extends Pick<Lab, "name" | "hosts"> {
+  /** Another host of the lab, which runs corosync-qnetd. */
+  readonly arbiter?: LabHost | undefined;
+}
 
 const SETTLED_WITHIN_MS = 180_000;
 const COMMAND_MS = 60_000;
@@ -25,9 +32,14 @@ const SETTINGS = [
  * @param units by the ids of their resources, without `.service`
  * @param home the host that all of them prefer
  */
-export async function startPacemaker(lab: Lab, units: Readonly<Record<string, string>>, home?: string): Promise<void> {
+export async function startPacemaker(
+  lab: Members,
+  units: Readonly<Record<string, string>>,
+  home?: string,
+): Promise<void> {
   for (const host of lab.hosts) writeFileSync(host.diskPath("/etc/corosync/corosync.conf"), corosyncConfiguration(lab));
-  await Promise.all(lab.hosts.map(joinPacemaker));
+  await lab.arbiter?.run("systemd-run", ["--quiet", "corosync-qnetd", "-f", "-s", "off"]);
+  await Promise.all(lab.hosts.map((host) => joinPacemaker(lab, host)));
   await untilSettled(lab);
   const [first] = lab.hosts;
   for (const setting of SETTINGS) await first?.run("crm_attribute", setting, { timeoutMs: COMMAND_MS });
@@ -43,12 +55,13 @@ export async function startPacemaker(lab: Lab, units: Readonly<Record<string, st
 }
 
 /** Starts Pacemaker, and corosync and SBD with it. It does not start with the host: so a lost one stays away until told to return. */
-export async function joinPacemaker(host: LabHost): Promise<void> {
-  await host.run("systemctl", ["start", "pacemaker.service"], { timeoutMs: COMMAND_MS });
+export async function joinPacemaker({ arbiter }: Members, host: LabHost): Promise<void> {
+  const units = ["pacemaker.service", ...(arbiter === undefined ? [] : ["corosync-qdevice.service"])];
+  await host.run("systemctl", ["start", ...units], { timeoutMs: COMMAND_MS });
 }
 
 /** Waits until each host sees all of them online, and nothing is left to be started, stopped or moved. */
-export async function untilSettled(lab: Lab): Promise<void> {
+export async function untilSettled(lab: Members): Promise<void> {
   const seesAll = async (host: LabHost) => {
     const { stdout } = await host.run("crm_mon", ["--one-shot", "--output-as=xml"]);
     return [...stdout.matchAll(/ online="true"[^>]* pending="false" unclean="false"/g)].length === lab.hosts.length;
@@ -68,13 +81,13 @@ export async function lastOrder(host: LabHost): Promise<number> {
 }
 
 /** Names and versions of the packages that decide how long a service is away. */
-export async function pacemakerVersions(lab: Lab): Promise<string> {
+export async function pacemakerVersions(lab: Members): Promise<string> {
   const shown = await lab.hosts[0]?.output("dpkg-query", ["--show", "pacemaker", "sbd", "corosync"]);
   return (shown ?? "").replaceAll("\t", " ").replaceAll("\n", ", ");
 }
 
-/** Names and addresses only: all time-outs are corosync's own. */
-function corosyncConfiguration(lab: Lab): string {
+/** The token's time-outs are corosync's own. */
+function corosyncConfiguration(lab: Members): string {
   return `totem {
   version: 2
   cluster_name: ${lab.name}
@@ -82,10 +95,26 @@ function corosyncConfiguration(lab: Lab): string {
 }
 ${nodeList(lab)}
 quorum {
-  provider: corosync_votequorum
+  provider: corosync_votequorum${lab.arbiter === undefined ? "" : qdevice(lab.arbiter)}
 }
 logging {
   to_syslog: yes
 }
 `;
+}
+
+/** With Quorate's time-outs. With the QDevice's own, SBD requires a watchdog of more than 30 s. */
+function qdevice(arbiter: LabHost): string {
+  return `
+  device {
+    model: net
+    votes: 1
+    timeout: ${QDEVICE_TIMEOUT_MS}
+    sync_timeout: ${QDEVICE_SYNC_TIMEOUT_MS}
+    net {
+      host: ${arbiter.address(0)}
+      algorithm: ffsplit
+      tls: off
+    }
+  }`;
 }

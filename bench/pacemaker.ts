@@ -7,6 +7,7 @@ import { type Loss, loseHosts, lossesNamed, printRecoveries, type Recovery } fro
 import {
   joinPacemaker,
   lastOrder,
+  type Members,
   PACEMAKER_PACKAGES,
   pacemakerVersions,
   startPacemaker,
@@ -17,7 +18,7 @@ import { machine } from "./table.ts";
 /** Then the run counts as not recovered. */
 const RECOVERED_WITHIN_MS = 180_000;
 
-/** @param options.losses keys of `LOSSES` */
+/** @param options.losses keys of `LOSSES`. @param options.hosts two get a QDevice */
 export async function failoverOfPacemaker(options: {
   runs: number;
   hosts: number;
@@ -27,7 +28,7 @@ export async function failoverOfPacemaker(options: {
   const losses = lossesNamed(options.losses);
   const progress = (line: string) => process.stderr.write(`    ${line}\n`);
   const lab = await labUp({
-    hosts,
+    hosts: Math.max(hosts, 3),
     name: "pacemakers",
     agent: "SystemdUnit",
     onReset: { reboot: false, delaySeconds: 0 },
@@ -35,9 +36,10 @@ export async function failoverOfPacemaker(options: {
     progress,
   });
   try {
+    const members = { name: lab.name, hosts: lab.hosts.slice(0, hosts), arbiter: lab.hosts[hosts] };
     await writeTickService(lab);
-    await startPacemaker(lab, { tick: TICK.replace(".service", "") });
-    const rows = await loseHosts({ losses, runs, progress }, (loss) => lose(loss, lab));
+    await startPacemaker(members, { tick: TICK.replace(".service", "") });
+    const rows = await loseHosts({ losses, runs, progress }, (loss) => lose(loss, lab, members));
     const versions = await pacemakerVersions(lab);
     printRecoveries(
       `failover-pacemaker: seconds from the fault, ${runs} runs each on ${hosts} hosts, ${versions}; ${machine()}`,
@@ -49,7 +51,7 @@ export async function failoverOfPacemaker(options: {
 }
 
 /** Loses the host of the service once, and brings it back. @throws Error when the service ran twice */
-async function lose(loss: Loss, lab: Lab): Promise<Recovery> {
+async function lose(loss: Loss, lab: Lab, members: Members): Promise<Recovery> {
   const host = lab.host(tickStartedOn(lab) ?? "");
   // The path has the id of the host's first process. SBD may restart a host without its watchdog, so that it is on again.
   const boot = await host.livePath("/");
@@ -63,8 +65,8 @@ async function lose(loss: Loss, lab: Lab): Promise<Recovery> {
   await host.heal();
   await host.powerOn();
   await loss.end?.(host);
-  await joinPacemaker(host);
-  await untilSettled(lab);
+  await joinPacemaker(members, host);
+  await untilSettled(members);
   return { ordered, runs, wasReset };
 }
 

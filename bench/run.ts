@@ -38,7 +38,7 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
       --resources N    how many guests [20]; the documented run has 100
   failover         how long a guest is away when its host is lost, medians and worst, in a lab (root; a minute for each run)
       --runs N         of each loss [3]; the documented run has 20
-      --hosts N        how many [3]
+      --hosts N        how many; two get a QDevice [3]
       --losses LIST    of cut, power, frozen, network, corosync [all]
       --failover NAME  Quorate's profile, fast or default [default]
   failover-pacemaker   the same losses on hosts with Debian's Pacemaker and SBD; same options

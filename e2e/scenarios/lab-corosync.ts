@@ -23,7 +23,7 @@ export async function untilVotes(host: LabHost, count: number, deadlineMs = 30_0
 }
 
 /** The section of corosync.conf that names the hosts of a lab, with both links. */
-export function nodeList(lab: Lab): string {
+export function nodeList(lab: Pick<Lab, "hosts">): string {
   const nodes = lab.hosts.map(
     (host) => `
   node {
