@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Lab, waitFor, whyNoLab } from "../../lab/index.ts";
+import { flappingScenario } from "./flapping.ts";
 import { withControllersKilled } from "./killed-controllers.ts";
 import { untilVotes } from "./lab-corosync.ts";
 import { neverTwo, undisturbed, untilRolledOut } from "./membership.ts";
@@ -61,6 +62,8 @@ describe("two hosts with an outside vote", { skip }, () => {
       for (const name of PAIR) await untilVotes(lab.host(name), 3, 60_000);
     });
   });
+
+  flappingScenario(scene);
 
   it(`each is cut off in turn, ${ROUNDS} times, and the guest goes on on the other`, async () => {
     const { installed } = scene();
