@@ -278,6 +278,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   "no-agent": { about: "a host that returns from a reboot or a power loss without its agent", only: labs("no-agent") },
   "live-faults": { about: "each party of a live migration fails in each phase", only: labs("live-faults") },
+  idle: { about: "hosts without jobs start no process", only: labs("idle") },
   "slow-link": {
     about: "20 jobs on corosync's only link (QUORATE_FAILOVER=fast for the fast profile)",
     only: labs("slow-link"),
