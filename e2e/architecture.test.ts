@@ -85,7 +85,7 @@ describe("the rules of the house", () => {
         /^crds\/index\.ts$/,
         /^lib\/(backoff|errors|clock|live-set|log|named)\.ts$/,
         /^node:/,
-        /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client|ws)$/,
+        /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
       ],
       because: "it knows the Kubernetes API, and nothing of what is decided",
     },

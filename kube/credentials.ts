@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
-import http from "node:http";
+import type { Agent } from "node:http";
 import https from "node:https";
 import { homedir } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
@@ -8,11 +8,12 @@ import { load } from "js-yaml";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { type Cluster, KubeConfig } from "./kubeconfig.ts";
+import http from "./node-http.ts";
 
 /** Where to connect and as whom, at this moment. */
 export interface Target {
   base: URL;
-  agent: http.Agent;
+  agent: Agent;
   /** The name that the server's certificate must have, if that is not the host of `base`. */
   servername?: string;
   /** Authorization and the like: never log. */
@@ -117,8 +118,8 @@ export class Credentials {
   }
 
   /** Keeps the connections as long as the TLS material is the same. */
-  #agent(options: https.RequestOptions, server: string, proxied: boolean): http.Agent {
-    if (proxied) return options.agent as http.Agent;
+  #agent(options: https.RequestOptions, server: string, proxied: boolean): Agent {
+    if (proxied) return options.agent as Agent;
     const tls = {
       ca: options.ca,
       cert: options.cert,
@@ -148,7 +149,7 @@ function certificateIn(pem: https.RequestOptions["cert"], file: string): ClientC
 }
 
 /** Closes the connections that carry no request; the next request opens a new one. */
-export function dropIdle(agent: http.Agent): void {
+export function dropIdle(agent: Agent): void {
   for (const sockets of Object.values(agent.freeSockets)) for (const socket of sockets ?? []) socket.destroy();
 }
 

@@ -1,6 +1,11 @@
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
+// The package's index loads a hundred modules, which would delay each call of the plugin.
+import Counter from "prom-client/lib/counter.js";
+import Gauge from "prom-client/lib/gauge.js";
+import Histogram from "prom-client/lib/histogram.js";
+import Registry from "prom-client/lib/registry.js";
+import http from "./node-http.ts";
 
 /** The one registry of a process. Names begin with `quorate_`; durations are in seconds. */
 export const registry = new Registry();
@@ -76,9 +81,10 @@ const CONNECTION_IDLES_MS = 30_000;
 
 /** Serves /metrics, /healthz and /readyz in plain HTTP. @throws when the port is taken. */
 export async function serveHealth(options: HealthServerOptions): Promise<HealthServer> {
+  const { default: collectDefaultMetrics } = await import("prom-client/lib/defaultMetrics.js");
   if (registry.getSingleMetric("process_cpu_seconds_total") === undefined)
     collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: options.lagEveryMs ?? 10 });
-  const server = createServer((request, response) => {
+  const server = http.createServer((request, response) => {
     answer(request.url ?? "/", options)
       .catch((error: unknown) => ({ status: 500, type: "text/plain", body: `${String(error)}\n` }))
       .then(({ status, type, body }) => response.writeHead(status, { "content-type": type }).end(body))

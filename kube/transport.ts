@@ -1,4 +1,4 @@
-import http from "node:http";
+import type { IncomingMessage } from "node:http";
 import https from "node:https";
 import type { Clock } from "../lib/clock.ts";
 import { QuorateError } from "../lib/errors.ts";
@@ -6,6 +6,7 @@ import type { Logger } from "../lib/log.ts";
 import { errorOfAnswer, UnreachableError } from "./api-errors.ts";
 import { type Credentials, dropIdle, type Target } from "./credentials.ts";
 import { counter, histogram } from "./metrics.ts";
+import http from "./node-http.ts";
 
 export interface Exchange {
   /** What is tried on which object, for error messages: `apply Guest prod/db1`. */
@@ -77,11 +78,11 @@ export class Transport {
   }
 
   /** An answer that does not end; the caller reads it and destroys it. */
-  async stream(exchange: Exchange): Promise<http.IncomingMessage> {
+  async stream(exchange: Exchange): Promise<IncomingMessage> {
     return this.#exchange(exchange, async (answer) => answer);
   }
 
-  async #exchange<T>(exchange: Exchange, read: (answer: http.IncomingMessage) => Promise<T>): Promise<T> {
+  async #exchange<T>(exchange: Exchange, read: (answer: IncomingMessage) => Promise<T>): Promise<T> {
     const untilMs = this.#clock.elapsedMs() + exchange.timeoutMs;
     let reauthenticated = false;
     let reconnected = false;
@@ -167,7 +168,7 @@ class BrokenConnection extends Error {
 
 /** One request on one connection, under one deadline. */
 class Attempt {
-  readonly #answer: Promise<http.IncomingMessage>;
+  readonly #answer: Promise<IncomingMessage>;
   readonly #timer: NodeJS.Timeout;
   readonly #broken: Promise<never>;
   readonly #unlisten: () => void;
@@ -222,7 +223,7 @@ class Attempt {
     request.end(exchange.body);
   }
 
-  answer(): Promise<http.IncomingMessage> {
+  answer(): Promise<IncomingMessage> {
     return this.guard(this.#answer);
   }
 
@@ -238,7 +239,7 @@ class Attempt {
   }
 }
 
-async function readAll(answer: http.IncomingMessage): Promise<string> {
+async function readAll(answer: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of answer as AsyncIterable<Buffer>) {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { program } from "./program.ts";
 
@@ -21,6 +22,16 @@ test("the command is found after connection flags, whose values are no commands"
 test("all commands are loaded for the help and for a mistyped command", async () => {
   for (const line of ["", "--help", "--help status", "stauts", "-n status", "--unknown status"])
     assert.equal((await namesFor(line)).length, all.commands.length, line);
+});
+
+test("status loads no library that only other commands or the servers need", () => {
+  const script = `import { registerHooks } from "node:module";
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
+    await (await import("./program.ts")).program(["status"]);
+    console.log(process.moduleLoadList.join("\\n"));`;
+  const options = { cwd: import.meta.dirname, encoding: "utf8" };
+  const loaded = execFileSync(process.execPath, ["--input-type=module", "--eval", script], options);
+  assert.doesNotMatch(loaded, /opentelemetry|openid-client|jsonpath|socks|undici/);
 });
 
 const below = (command, path = []) =>
