@@ -4,11 +4,11 @@ import { classify } from "../../lib/errors.ts";
 import { guestId, StartRefused } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { PATHS } from "../runtime/index.ts";
+import { floppyOf } from "./floppy.ts";
 import { type SeedInputs, seedFiles } from "./seed-files.ts";
 
 /** In memory: a seed holds passwords, and is made again at each start. */
 const SEEDS = PATHS.seeds;
-const TIMEOUT_MS = 30_000;
 const FIELDS = ["password", "userData", "networkData"] as const;
 
 export interface SeedsOptions {
@@ -32,24 +32,7 @@ export class Seeds {
    */
   async make(guest: Guest): Promise<string | undefined> {
     if (guest.spec.machine?.cloudInit === undefined) return undefined;
-    const { host } = this.#options;
-    const files = await this.#files(guest);
-    const folder = this.#folderOf(guest.metadata.name);
-    const work = `${folder}.work`;
-    await host.folders.make(SEEDS, 0o755);
-    await host.folders.remove(work);
-    for (const each of [folder, work]) await host.folders.make(each, 0o700);
-    try {
-      for (const [name, content] of files)
-        await host.writeFileAtomic(`${work}/files/${name}`, content, { mode: 0o600, untilReset: true });
-      const source = { driver: "vvfat", dir: `${work}/files`, label: "CIDATA", floppy: true, "fat-type": 12 };
-      const args = ["convert", "-O", "raw", `json:${JSON.stringify(source)}`, `${work}/seed.raw`];
-      await host.run("qemu-img", args, { timeoutMs: TIMEOUT_MS });
-      await host.folders.rename(`${work}/seed.raw`, `${folder}/seed.raw`);
-    } finally {
-      await host.folders.remove(work);
-    }
-    return `${folder}/seed.raw`;
+    return this.put(guest.metadata.name, floppyOf("CIDATA", await this.#files(guest)));
   }
 
   /** The seed that the guest runs with. */
@@ -57,7 +40,7 @@ export class Seeds {
     return this.#options.host.readFile(`${this.#folderOf(name)}/seed.raw`);
   }
 
-  /** Stores the seed of a guest that arrives running. One that was made here could differ from what it has read. @returns its path */
+  /** Stores a seed. A guest that arrives running brings its own: one that was made here could differ from what it has read. @returns its path */
   async put(name: string, seed: Buffer): Promise<string> {
     const { host } = this.#options;
     const folder = this.#folderOf(name);
