@@ -16,3 +16,27 @@ test("only a watchdog that names another driver than softdog counts as hardware"
   assert.deepEqual(await hardwareWatchdog({ identity: "iTCO_wdt" }), {});
   assert.deepEqual(await hardwareWatchdog({ identity: "wdat_wdt", min_timeout: "30" }), { minTimeoutSeconds: 30 });
 });
+
+async function finding(check: string, files: Record<string, string>) {
+  using host = new FakeHost();
+  for (const [path, text] of Object.entries(files)) await host.writeFileAtomic(path, text, { mode: 0o444 });
+  const found = (await checkHost(host, "n1", [])).findings.find((each) => each.check === check);
+  return found && `${found.result}: ${found.message}`;
+}
+
+test("an ARC that may take most of the memory is a warning, and the kubelet's reservation is printed", async () => {
+  const withArc = (gib: number) =>
+    finding("memory", {
+      "/proc/meminfo": `MemTotal: ${64 * 2 ** 20} kB\nMemAvailable: 1000 kB\n`,
+      "/proc/spl/kstat/zfs/arcstats": `c_max 4 ${gib * 2 ** 30}\n`,
+    });
+  assert.match(await withArc(63), /^Warning: .*zfs_arc_max=8589934592.*systemReserved.memory to 61440Mi$/);
+  assert.match(await withArc(8), /^OK: .*systemReserved.memory to 61440Mi$/);
+});
+
+test("ZFS that syncs before it reports the holes of a file is a warning", async () => {
+  const withSync = (value: string) => finding("zfs", { "/sys/module/zfs/parameters/zfs_dmu_offset_next_sync": value });
+  assert.match(await withSync("1\n"), /^Warning: .*zfs_dmu_offset_next_sync=0/);
+  assert.match(await withSync("0\n"), /^OK/);
+  assert.equal(await finding("zfs", {}), undefined);
+});

@@ -1,4 +1,4 @@
-/** Looks at what docs/install.md asks of a host. It changes nothing, and never opens the watchdog, which would arm it. */
+/** Looks at what docs/install.md asks of a host. It leaves no change behind, and never opens the watchdog, which would arm it. */
 import type { Cluster, ClusterStorage } from "../../crds/index.ts";
 import { classify } from "../../lib/errors.ts";
 import { CONF_PATH, judgePresentConf, readVersion } from "../corosync/index.ts";
@@ -54,6 +54,7 @@ export async function checkHost(
     ["memory", () => memory(host)],
     ...here.map((each) => [`storage ${each.name}`, () => storage(host, node, each)] as const),
     ...(storages.length > 0 ? [] : [["storage", async () => anyStorage(resources)] as const]),
+    ...(await zfsSettings(host)),
     ["machines", () => machines(host)],
     ["containers", () => containers(host)],
   ];
@@ -158,6 +159,19 @@ async function memory(host: Host): Promise<Verdict> {
   return ["Warning", `${message}; ${reserve}`];
 }
 
+/** Nothing without ZFS in the kernel. */
+async function zfsSettings(host: Host): Promise<(readonly [string, () => Promise<Verdict>])[]> {
+  const name = "zfs_dmu_offset_next_sync";
+  const value = await host.readFile(`/sys/module/zfs/parameters/${name}`).catch(() => undefined);
+  if (value === undefined) return [];
+  const remedy = `install quorate-host, or put "options zfs ${name}=0" into /etc/modprobe.d/zfs.conf`;
+  const verdict: Verdict =
+    String(value).trim() === "0"
+      ? ["OK", `${name}=0`]
+      : ["Warning", `a live migration of a disk file would force the pool to sync repeatedly; ${remedy}`];
+  return [["zfs", async () => verdict]];
+}
+
 async function storage(host: Host, node: string, planned: ClusterStorage): Promise<Verdict> {
   const { type, dataset, path } = planned;
   const [tool, name] = type === "ZFS" ? ["zfs", "zfsutils-linux"] : ["btrfs", "btrfs-progs"];
@@ -190,7 +204,7 @@ async function machines(host: Host): Promise<Verdict> {
     accelerator !== "KVM" && "without KVM, machines are emulated and slow: enable virtualization in the firmware",
     (await absent(host, ["qemu-img"])).length > 0 && "images need qemu-img: install qemu-utils",
     !firmware.includes("UEFI") && "UEFI needs ovmf",
-    tpm !== true && "a TPM needs swtpm",
+    tpm !== true && "a TPM needs swtpm 0.7 or later, and on Ubuntu the AppArmor rules of quorate-host",
     bridges.length === 0 && "the machines' network needs a bridge",
   ].filter(Boolean);
   return lacks.length > 0
