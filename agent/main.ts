@@ -7,7 +7,7 @@ import { systemClock } from "../lib/clock.ts";
 import { classify, QuorateError } from "../lib/errors.ts";
 import { type Logger, processLog } from "../lib/log.ts";
 import { HostAssignment } from "./assignment/index.ts";
-import { Guests } from "./guests/index.ts";
+import { Guests, lowerGuestPriority } from "./guests/index.ts";
 import { RESUME_MS, resumeHeldGuests } from "./held-guests.ts";
 import { type Host, type HostLock, localHost, ownRelease, podHost, takeHostLock } from "./host/index.ts";
 import { SignInWatch } from "./identity/index.ts";
@@ -223,6 +223,9 @@ class AgentProcess {
     if (early?.namespace !== namespace) early?.unused.abort();
     const agent = early?.namespace === namespace ? early.agent : await this.#newAgent(namespace, client);
     this.#agent = agent;
+    void lowerGuestPriority(this.#host).catch((error: unknown) =>
+      this.#log.warn(`guests keep their default priority: ${classify(error).message}`),
+    );
     const watch = setInterval(() => {
       // The ClusterNode is gone, so this host has left the cluster. One that was applied again needs a new agent, too.
       if (mine.synced && mine.get(`${namespace}/${node}`)?.metadata.uid !== self.metadata.uid) ended.abort();

@@ -29,6 +29,7 @@ export { asUser, HostConfinement, listBridges, MachineSupport, machineProcess } 
 export { forgetGuest, HostMemory, remember, remembered } from "./memory.ts";
 export { guestId, IMAGES, imageFile, macAddressOf } from "./names.ts";
 export { NodeLoad, type Reading } from "./node-load.ts";
+export { lowerGuestPriority } from "./priority.ts";
 export { StartBar, serviceProcess } from "./service/index.ts";
 export { SleepWatch } from "./sleep-watch.ts";
 export { StartRefused } from "./start-refused.ts";

@@ -32,6 +32,7 @@ export type { Echo, PortEnds, SharedPort } from "./shared-port.ts";
 export { withShortPath } from "./short-path.ts";
 export {
   installDropIn,
+  installRuntimeUnit,
   installUnit,
   isUnitActive,
   removeDropIn,

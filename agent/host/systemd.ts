@@ -20,6 +20,11 @@ export async function installUnit(host: Host, name: string, content: string): Pr
   return installUnitFile(host, `${UNITS}/${unitName(name)}`, content);
 }
 
+/** As `installUnit`, until the next boot. A unit or drop-in of the administrator overrides it. */
+export async function installRuntimeUnit(host: Host, name: string, content: string): Promise<boolean> {
+  return installUnitFile(host, `/run/systemd/system/${unitName(name)}`, content);
+}
+
 /** Adds settings to a unit of the distribution without touching its file: `<unit>.d/<dropIn>.conf`. */
 export async function installDropIn(host: Host, unit: string, dropIn: string, content: string): Promise<boolean> {
   return installUnitFile(host, dropInPath(unit, dropIn), content);

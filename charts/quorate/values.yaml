@@ -47,7 +47,8 @@ controllers:
     - { key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
     - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5 }
     - { key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule }
-  priorityClassName: system-cluster-critical
+  # Only with this class does the kubelet protect them from the OOM killer, which would otherwise take them before any guest.
+  priorityClassName: system-node-critical
   podLabels: {}
   podAnnotations: {}
   podDisruptionBudget: true
