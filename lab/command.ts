@@ -6,6 +6,7 @@ import { buildImage } from "../image/index.ts";
 import { QuorateError } from "../lib/errors.ts";
 import { LabCgroups } from "./cgroups.ts";
 import { ensureDebianGuest } from "./debian-guest.ts";
+import { releaseNamed } from "./debian-root.ts";
 import type { CutOptions, LabHost } from "./host.ts";
 import { applyPlainClusters, Installed } from "./installed/index.ts";
 import { findLab, openLab } from "./lab.ts";
@@ -21,11 +22,12 @@ const USAGE = `usage: quorate lab COMMAND [ARGUMENT ...] [--name LAB]
 Real hosts on this machine (Linux, root): complete Debian systems in containers, with corosync, kubelet, storage and QEMU.
 
   up [--hosts N] [--installed] [--services] [--agent DaemonSet|SystemdUnit] [--on-reset reboot|off]
-     [--control-plane external|hosts]
+     [--control-plane external|hosts] [--debian 12|13]
                                 bring up hosts n1 to nN [3] and a control plane;
                                 --installed: with Quorate on them and an image of Debian, ready for the pages of docs/
                                 --services: with a kube-proxy on each, for addresses of Services
                                 --control-plane hosts: kubeadm sets it up on n1 to n3, instead of beside them
+                                --debian: the release on the hosts [12]
   status                        show the hosts and the network faults
   down [--all]                  stop and remove the lab, including leftovers of a crash
   exec HOST COMMAND [ARG ...]   run a command in a host (--name goes before it)
@@ -59,6 +61,7 @@ const OPTIONS = {
   services: { type: "boolean", default: false },
   agent: { type: "string", default: "DaemonSet" },
   "control-plane": { type: "string", default: "external" },
+  debian: { type: "string" },
   "on-reset": { type: "string", default: "reboot" },
   delay: { type: "string", default: "3" },
   link: { type: "string" },
@@ -135,6 +138,7 @@ async function up(_words: string[], values: Values): Promise<void> {
     agent,
     services: values.services,
     controlPlane: oneOf(values["control-plane"], ["external", "hosts"], "--control-plane"),
+    ...(values.debian !== undefined && { debian: releaseNamed(values.debian) }),
     prebuilt: true,
     onReset: policy(values["on-reset"], values),
   });

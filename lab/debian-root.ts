@@ -5,6 +5,11 @@ import { QuorateError } from "../lib/errors.ts";
 import { cacheFolder, type Progress, withLock } from "../tools/index.ts";
 import { lastLines, run } from "./run.ts";
 
+/** The releases of Debian that hosts can have. */
+const SUITES = { 12: "bookworm", 13: "trixie" } as const;
+export type DebianRelease = keyof typeof SUITES;
+
+/** The release of this machine, whose apt sources name the mirror. */
 const SUITE = "bookworm";
 const BUILD_TIMEOUT_MS = 40 * 60_000;
 
@@ -25,12 +30,18 @@ const REMOVED = ["etc/corosync/corosync.conf"];
 
 const LEFT_OUT = ["/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*"];
 
+/** @throws QuorateError `user` InvalidOption */
+export function releaseNamed(name: string): DebianRelease {
+  if (Object.hasOwn(SUITES, name)) return Number(name) as DebianRelease;
+  throw new QuorateError("InvalidOption", `no lab has Debian "${name}"; give ${Object.keys(SUITES).join(" or ")}`);
+}
+
 type Recipe = ReturnType<typeof recipeWith>;
 
 /** Everything that decides what the root holds: a change of it makes another root. */
-function recipeWith(more: readonly string[]) {
+function recipeWith(release: DebianRelease, more: readonly string[]) {
   return {
-    suite: SUITE,
+    suite: SUITES[release],
     packages: [...PACKAGES, ...more],
     leftOut: LEFT_OUT,
     disabled: [...DISABLED, ...more.map((name) => `${name}.service`)],
@@ -45,15 +56,21 @@ function recipeWith(more: readonly string[]) {
  * @param more packages that only some labs need. They get a root of their own, and nobody starts the services named after them
  * @throws QuorateError `environment` when it cannot be built.
  */
-export async function ensureDebianRoot(progress: Progress, more: readonly string[] = []): Promise<string> {
-  const recipe = recipeWith(more);
+export async function ensureDebianRoot(
+  progress: Progress,
+  release: DebianRelease,
+  more: readonly string[] = [],
+): Promise<string> {
+  const recipe = recipeWith(release, more);
   const key = createHash("sha256").update(JSON.stringify(recipe)).digest("hex").slice(0, 12);
-  const root = join(cacheFolder("lab-roots"), `debian-${SUITE}-${key}`);
+  const root = join(cacheFolder("lab-roots"), `debian-${recipe.suite}-${key}`);
   if (existsSync(root)) return root;
   const onWait = (holder: number) => progress(`process ${holder} builds the hosts' Debian; waiting for it`);
   await withLock(`${cacheFolder("lab-roots")}/build.lock`, onWait, async () => {
     if (existsSync(root)) return;
-    progress(`building the hosts' Debian (${SUITE}, ${recipe.packages.length} packages and what they need), once`);
+    progress(
+      `building the hosts' Debian (${recipe.suite}, ${recipe.packages.length} packages and what they need), once`,
+    );
     const unfinished = `${root}.building`;
     rmSync(unfinished, { recursive: true, force: true });
     await build(unfinished, recipe);
@@ -63,7 +80,7 @@ export async function ensureDebianRoot(progress: Progress, more: readonly string
 }
 
 async function build(folder: string, recipe: Recipe): Promise<void> {
-  await bootstrapDebian(folder, recipe.packages);
+  await bootstrapDebian(folder, recipe.packages, [], { suite: recipe.suite });
   for (const unit of recipe.disabled) {
     for (const link of globSync(`etc/systemd/system/*.wants/${unit}`, { cwd: folder })) rmSync(join(folder, link));
   }
@@ -73,7 +90,7 @@ async function build(folder: string, recipe: Recipe): Promise<void> {
 /**
  * Makes a folder with a small Debian, these packages and what they need.
  * @param components of the archive, beside `main`
- * @param how.suite another release than that of the hosts, from the same mirror
+ * @param how.suite another release than Debian 12, from the same mirror
  * @param how.env for the packages' scripts
  * @throws QuorateError RootNotBuilt, NoPackageSource
  */

@@ -13,7 +13,7 @@ import {
 import { LabCgroups } from "./cgroups.ts";
 import { powerOn, writeContainer } from "./container.ts";
 import { ensurePauseImage } from "./container-images.ts";
-import { ensureDebianRoot } from "./debian-root.ts";
+import { type DebianRelease, ensureDebianRoot, releaseNamed } from "./debian-root.ts";
 import { startForwarder } from "./forward.ts";
 import { ensureGoProgram } from "./go-program.ts";
 import { ensureGuestImages, GUEST_IMAGES } from "./guest-images.ts";
@@ -50,6 +50,8 @@ export interface LabOptions {
   services?: boolean;
   /** With `hosts`, kubeadm sets it up on the first three, which takes minutes [external]. */
   controlPlane?: ControlPlaneMode;
+  /** The release of Debian on the hosts [that of QUORATE_LAB_DEBIAN, or 12]. */
+  debian?: DebianRelease;
   /** What follows when a watchdog resets its host [up again after 3 s]. */
   onReset?: OnReset;
   /** Debian packages of the hosts, beside those that all labs have. Nobody starts their services [none]. */
@@ -77,7 +79,7 @@ export async function labUp(options: LabOptions): Promise<Lab> {
   // kubeadm sets up only its own version of Kubernetes, and conda-forge has an older one.
   if (options.prebuilt === true && record.controlPlane !== "hosts")
     await preferCondaForge(programsOf(record), progress);
-  const parts = await ensureParts(record, options.packages, progress);
+  const parts = await ensureParts(record, options, progress);
   const onWait = (holder: number) => progress(`process ${holder} works on lab "${record.name}"; waiting for it`);
   return withLock(`${cacheFolder("labs")}/${record.name}.lock`, onWait, async () => {
     if (findLab(record.name) !== undefined) {
@@ -115,13 +117,13 @@ function programsOf(record: LabRecord): ToolName[] {
 
 async function ensureParts(
   record: LabRecord,
-  packages: readonly string[] | undefined,
+  { debian = releaseNamed(process.env.QUORATE_LAB_DEBIAN ?? "12"), packages }: LabOptions,
   progress: Progress,
 ): Promise<HostParts & { watchdog: string }> {
   // Debian's installer uses one core, and waits for the network.
   const [programs, debianRoot] = await Promise.all([
     ensureBinaries(programsOf(record), progress),
-    ensureDebianRoot(progress, packages),
+    ensureDebianRoot(progress, debian, packages),
   ]);
   return {
     programs,

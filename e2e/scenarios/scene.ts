@@ -18,7 +18,7 @@ export interface Scene {
 export function sceneOf(
   name: string,
   install: (lab: Lab) => Promise<Installed>,
-  options: Pick<LabOptions, "hosts" | "services" | "controlPlane"> = { hosts: 3 },
+  options: Pick<LabOptions, "hosts" | "services" | "controlPlane" | "debian"> = { hosts: 3 },
 ): () => Scene {
   let lab: Lab | undefined;
   let scene: Scene | undefined;
