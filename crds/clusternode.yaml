@@ -542,7 +542,7 @@ spec:
                       description: TCG is emulation, which is many times slower.
                     tpm:
                       type: boolean
-                      description: Whether swtpm is installed.
+                      description: Whether swtpm is installed, and has passed a trial start.
                     machineTypes:
                       type: array
                       maxItems: 64

@@ -1508,7 +1508,7 @@ export interface NodeMachines {
    */
   accelerator?: MachineAccelerator;
   /**
-   * Whether swtpm is installed.
+   * Whether swtpm is installed, and has passed a trial start.
    */
   tpm?: boolean;
   /**

@@ -28,7 +28,8 @@ export function whyNotStartable(
   const firmware = machine.secureBoot === "Enabled" ? "SecureBoot" : "UEFI";
   if (machine.firmware === "UEFI" && !offer.firmware?.includes(firmware))
     return `has no ${firmware} firmware; install ovmf or edk2-ovmf`;
-  if (machine.tpm === "Enabled" && offer.tpm !== true) return "has no swtpm for the TPM; install swtpm";
+  if (machine.tpm === "Enabled" && offer.tpm !== true)
+    return "has no swtpm for the TPM; install swtpm, and on Ubuntu quorate-host";
   return (
     lackingBridge(offer, machine.networks, "machine") ??
     lackingHardware(offer, { ...guest.status?.hardware, ...machine })

@@ -37,3 +37,16 @@ test("QEMU is started again only after it was installed or replaced, or while it
   await host.on([QEMU], answers(10)).writeFileAtomic(`/usr/local/bin/${QEMU}`, "", { mode: 0o755 });
   assert.deepEqual(await hourLater(), ["10.0.0", true]);
 });
+
+test("a TPM is reported only after swtpm has passed a trial, which is repeated until it does", async () => {
+  using host = new FakeHost().on([], new QuorateError("CommandNotFound", "no such command"));
+  const support = new MachineSupport({ host, clock: new ManualClock() });
+  const hasTpm = async () => (await support.look(0)).tpm;
+  const denied = { exitCode: 1, stderr: "swtpm: Could not open UnixIO socket: Permission denied" };
+  await host.on(["swtpm"], denied).writeFileAtomic("/usr/bin/swtpm", "", { mode: 0o755 });
+  assert.equal(await hasTpm(), false);
+  host.on(["swtpm"], "");
+  assert.deepEqual([await hasTpm(), await hasTpm()], [true, true]);
+  assert.equal(host.commands.filter((command) => command.startsWith("swtpm")).length, 2);
+  assert.deepEqual(await host.folders.list("/run/quorate/guests"), []);
+});

@@ -7,6 +7,7 @@ import { libvirtOffer } from "../libvirt-offer.ts";
 import { findUefi, type Uefi } from "./firmware.ts";
 import type { MachineSpec } from "./shape.ts";
 import { listBridges } from "./taps.ts";
+import { canRunTpm } from "./tpm-trial.ts";
 
 export interface SupportOptions {
   readonly host: Host;
@@ -20,6 +21,7 @@ const EMULATORS = ["qemu-system-x86_64", "/usr/libexec/qemu-kvm"];
 const TIMEOUT_MS = 30_000;
 /** A QEMU that could not use the best accelerator is asked again after this long. */
 const EMULATOR_AGAIN_MS = 600_000;
+const TPM_PACKAGES = "swtpm, and on Ubuntu quorate-host for its AppArmor rules";
 const PACKAGES_AGAIN_MS = 60_000;
 
 type Emulator = Required<Pick<NodeMachines, "emulator" | "version" | "accelerator" | "machineTypes" | "cpuModels">>;
@@ -41,6 +43,8 @@ export class MachineSupport {
   /** What the answers of QEMU depend on, as of its last query. */
   #askedWith: string | undefined;
   #offer: NodeMachines | undefined;
+  /** The revision of the swtpm that has passed its trial. */
+  #triedTpm: string | undefined;
 
   constructor(options: SupportOptions) {
     this.#options = options;
@@ -79,8 +83,15 @@ export class MachineSupport {
       architecture: machine(),
       ...emulator,
       firmware: [...new Set(["BIOS", ...uefi])].sort(),
-      tpm: (await host.folders.isThere("/usr/bin/swtpm")) || (await host.folders.isThere("/usr/local/bin/swtpm")),
+      tpm: await this.#hasTpm(),
     };
+  }
+
+  async #hasTpm(): Promise<boolean> {
+    const { host } = this.#options;
+    const revision = await programsRevision(host, "swtpm");
+    if (revision !== "" && revision !== this.#triedTpm && (await canRunTpm(host))) this.#triedTpm = revision;
+    return revision === this.#triedTpm;
   }
 
   /** @throws QuorateError ToolMissing */
@@ -91,7 +102,7 @@ export class MachineSupport {
     if (this.#emulator === undefined) this.#askedWith = undefined;
     const offer = await this.look(0);
     if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
-    if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "swtpm for its TPM", "swtpm");
+    if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "a working swtpm for its TPM", TPM_PACKAGES);
     const { ioUring, ...emulator } = this.#emulator.found;
     const vhostNet = emulator.accelerator === "KVM" && (await this.#canOpen("/dev/vhost-net"));
     return { offer: { ...offer, ...emulator }, ioUring, vhostNet };
