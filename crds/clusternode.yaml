@@ -561,6 +561,15 @@ spec:
                         type: string
                         maxLength: 63
                         description: One CPU model.
+                    cpuFlags:
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      description: The mitigations of speculative execution that the host can give to machines. Only with KVM.
+                      items:
+                        type: string
+                        maxLength: 32
+                        description: One CPU flag of QEMU.
                     firmware:
                       type: array
                       maxItems: 3

@@ -6,6 +6,9 @@ export const INSPECT_ANNOTATION = "quorate.dev/inspect";
 /** Annotation of a Guest: it was given disks once, so empty ones are never made for it again. */
 export const PROVISIONED_ANNOTATION = "quorate.dev/provisioned";
 
+/** Annotation of a Guest, with the value `true`: the machine may migrate live between CPUs of different vendors. */
+export const CROSS_VENDOR_ANNOTATION = "quorate.dev/cross-vendor-migration";
+
 /** Annotation of a Cluster, and of the ConfigMap that outlives it: every vmid that a guest of it ever had. */
 export const USED_VMIDS_ANNOTATION = "quorate.dev/used-vmids";
 

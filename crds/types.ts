@@ -1520,6 +1520,10 @@ export interface NodeMachines {
    */
   cpuModels?: string[];
   /**
+   * The mitigations of speculative execution that the host can give to machines. Only with KVM.
+   */
+  cpuFlags?: string[];
+  /**
    * Which of BIOS, UEFI and SecureBoot are installed.
    */
   firmware?: string[];
@@ -4167,6 +4171,11 @@ export interface GuestHardware {
    * CPU model of QEMU, or host.
    */
   cpuModel: string;
+  /**
+   * Mitigations of speculative execution that are added to the model. They are those that all nodes had when the model
+   * was chosen.
+   */
+  cpuFlags?: string[];
   /**
    * The SMBIOS UUID. Absent for a machine that first ran without one.
    */

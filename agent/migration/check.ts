@@ -1,4 +1,5 @@
 /** Whether a host can take over a running guest. Pure. */
+import { CROSS_VENDOR_ANNOTATION } from "../../crds/index.ts";
 import type { Needs, Offer } from "./types.ts";
 
 const MIB = 1024 * 1024;
@@ -13,6 +14,9 @@ export function obstacles(needs: Needs, offer: Offer): string[] {
   return [
     needs.accelerator !== offer.accelerator &&
       `it runs machines with ${offer.accelerator}, and the guest runs with ${needs.accelerator}`,
+    needs.cpuVendor !== undefined &&
+      needs.cpuVendor !== (offer.cpuVendor ?? needs.cpuVendor) &&
+      `its CPU is ${offer.cpuVendor}, and the guest runs on ${needs.cpuVendor}; to accept that it may crash, annotate it with ${CROSS_VENDOR_ANNOTATION}=true`,
     features.length > 0 && `its CPU lacks ${named}; give the guest a CPU model that both hosts have`,
     !offer.machineTypes.includes(needs.machineType) && `its QEMU lacks machine type ${needs.machineType}; upgrade it`,
     release(offer.qemuVersion) < release(needs.qemuVersion) &&

@@ -22,6 +22,7 @@ const check = record({
     qemuVersion: text,
     accelerator: text,
     cpuFeatures: list(text),
+    cpuVendor: optional(text),
     bridges: list(text),
     memoryBytes: number,
     volumes: list(record({ name: text, storageName: text, bytes: number })),

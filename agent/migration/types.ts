@@ -24,6 +24,8 @@ export interface Needs {
   readonly accelerator: string;
   /** Those that the guest sees. */
   readonly cpuFeatures: readonly string[];
+  /** Absent: any will do. */
+  readonly cpuVendor?: string | undefined;
   readonly bridges: readonly string[];
   readonly memoryBytes: number;
   /** Its local volumes, with the bytes that they take. */
@@ -36,6 +38,7 @@ export interface Offer {
   readonly qemuVersion: string;
   readonly accelerator: string;
   readonly cpuFeatures: readonly string[];
+  readonly cpuVendor?: string | undefined;
   readonly bridges: readonly string[];
   readonly freeMemoryBytes: number;
   /** By storage. A storage that is left out is not on this host. Null: not known. */

@@ -25,6 +25,7 @@ export { MigrationMonitor } from "./migration/monitor.ts";
 export { type DiskNode, presentNodes, processFacts, type RunningMachine, sizesOf } from "./migration/running.ts";
 export type { Relay } from "./migration/source.ts";
 export type { MigrationTarget } from "./migration/target.ts";
+export { mitigationsIn } from "./mitigations.ts";
 export { type Line, MonitorAccess } from "./monitors.ts";
 export { type Commands, QmpClient, type QmpEvent } from "./qmp.ts";
 export type { Inspection } from "./reconcile.ts";

@@ -5,6 +5,7 @@ import { QuorateError } from "../../../lib/errors.ts";
 import { type Host, programsRevision } from "../../host/index.ts";
 import { libvirtOffer } from "../libvirt-offer.ts";
 import { findUefi, type Uefi } from "./firmware.ts";
+import { mitigationsIn } from "./mitigations.ts";
 import type { MachineSpec } from "./shape.ts";
 import { listBridges } from "./taps.ts";
 import { canRunTpm } from "./tpm-trial.ts";
@@ -79,9 +80,11 @@ export class MachineSupport {
     }
     const { ioUring: _, ...emulator } = this.#emulator?.found ?? { ioUring: false };
     const uefi = (await findUefi(host)).map(({ secureBoot }) => (secureBoot ? "SecureBoot" : "UEFI"));
+    const found = this.#emulator?.found;
     return {
       architecture: machine(),
       ...emulator,
+      ...(found?.accelerator === "KVM" && { cpuFlags: mitigationsIn(await this.cpuFeatures(found)) }),
       firmware: [...new Set(["BIOS", ...uefi])].sort(),
       tpm: await this.#hasTpm(),
     };
@@ -109,7 +112,7 @@ export class MachineSupport {
   }
 
   /** The features of the CPU that the model `host` gives a machine here. */
-  async cpuFeatures({ emulator, accelerator, version }: Support["offer"]): Promise<string[]> {
+  async cpuFeatures({ emulator, accelerator, version }: Emulator): Promise<string[]> {
     const of = `${emulator} ${accelerator} ${version}`;
     if (this.#features?.of === of) return this.#features.names;
     const [accel, name] = accelerator === "KVM" ? ["kvm", "host"] : ["tcg,tb-size=1", "max"];

@@ -156,6 +156,17 @@ test("a node that emulates does not limit the CPU model of a node with KVM", () 
   assert.equal(plan(testMachine({}), undefined, kvm, [{ ...old, accelerator: "KVM" }]).cpuModel, "Haswell-v4");
 });
 
+test("a new machine gets the mitigations of all nodes with KVM, and keeps them while its CPU model stays", () => {
+  const kvm = (cpuFlags) => ({ ...old, accelerator: "KVM", cpuFlags });
+  const [guest, own] = [testMachine({}), kvm(["ssbd", "md-clear"])];
+  const first = plan(guest, undefined, own, [kvm(["ssbd"]), { ...old, accelerator: "TCG" }]);
+  assert.deepEqual(first.cpuFlags, ["ssbd"]);
+  assert.deepEqual(plan(guest, first, own), first);
+  assert.deepEqual(plan(testMachine({ spec: { cpuModel: "Nehalem-v1" } }), first, own).cpuFlags, own.cpuFlags);
+  assert.equal(plan(testMachine({ spec: { cpuModel: "host" } }), first, own).cpuFlags, undefined);
+  assert.equal(plan(guest, undefined, own, [kvm(undefined)]).cpuFlags, undefined, "an older agent would drop them");
+});
+
 test("a volume is not hot-plugged when the bridge has no free slot", () => {
   const volumes = ["root", "a", "b"].map((volume) => ({ storage: "pool", vmid: 100, volume, sizeBytes: 512 }));
   const networks = Array.from({ length: 30 }, (_, i) => ({ name: `n${i}`, bridge: "br0" }));

@@ -8,7 +8,7 @@ import {
   type NodeMachines,
   newVolumes,
 } from "../../../crds/index.ts";
-import { bootVolumes, diskVolumes, type Machine } from "../machine/index.ts";
+import { bootVolumes, diskVolumes, type Machine, mitigationsIn } from "../machine/index.ts";
 import { invalid } from "../names.ts";
 
 /** A machine type without a version: the next start chooses one. */
@@ -55,10 +55,13 @@ export function planHardware(guest: Machine, facts: HardwareFacts): GuestHardwar
   // A machine that any node could run must not get a type that one of them may lack.
   const canChoose = before?.machineType === ANY_Q35 && !facts.others.includes(undefined);
   const recordedType = canChoose ? undefined : before?.machineType;
+  const model = cpuModel ?? before?.cpuModel ?? shared(facts, (node) => cpuModelsOf(node, facts.own)) ?? "host";
+  const cpuFlags = model === before?.cpuModel ? (before.cpuFlags ?? []) : sharedFlags(model, facts);
   const hardware: GuestHardware = {
     revision: before?.revision ?? 0,
     machineType: machineType ?? recordedType ?? shared(facts, (node) => node.machineTypes) ?? ANY_Q35,
-    cpuModel: cpuModel ?? before?.cpuModel ?? shared(facts, (node) => cpuModelsOf(node, facts.own)) ?? "host",
+    cpuModel: model,
+    ...(cpuFlags.length === 0 ? {} : { cpuFlags }),
     ...(uuid === undefined ? {} : { uuid }),
     generationId: before?.generationId ?? facts.newUuid(),
     ...(uefiVariablesBytes === undefined ? {} : { uefiVariablesBytes }),
@@ -197,6 +200,12 @@ function shared({ own, others }: HardwareFacts, of: (node: NodeMachines) => stri
   const offers = others.map((node) => node && of(node)).filter((offer) => offer !== undefined && offer.length > 0);
   const choices = of(own) ?? [];
   return choices.find((choice) => offers.every((offer) => offer?.includes(choice))) ?? choices[0];
+}
+
+/** `host` has them all. A node that does not report its flags may have an agent that would ignore them. */
+function sharedFlags(model: string, { own, others }: HardwareFacts): string[] {
+  const withKvm = others.filter((node) => node === undefined || node.accelerator === "KVM");
+  return model === "host" ? [] : mitigationsIn(own.cpuFlags, ...withKvm.map((node) => node?.cpuFlags));
 }
 
 /** Emulation lacks features of each recent model. One such node must not give all machines an old CPU. */

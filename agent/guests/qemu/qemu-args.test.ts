@@ -145,3 +145,10 @@ test("a network interface keeps its address wherever the guest runs, and differs
   assert.equal(macAddressOf(guest, 100, "net0"), macAddressOf({ ...guest }, 100, "net0"));
   assert.notEqual(macAddressOf(guest, 100, "net0"), macAddressOf(guest, 100, "net1"));
 });
+
+test("under KVM, the CPU gets the recorded mitigations, and nothing else of that list", () => {
+  const cpuFlags = ["ssbd", "md-clear", "vendor=other"];
+  const hardware = { machineType: "q35", cpuModel: "Haswell-v4", cpuFlags, devices: [] };
+  const cpuWith = (accelerator) => after(argumentsOf({}, [], { hardware, accelerator }), "-cpu");
+  assert.deepEqual([cpuWith("KVM"), cpuWith("TCG")], [["Haswell-v4,ssbd=on,md-clear=on"], ["Haswell-v4"]]);
+});

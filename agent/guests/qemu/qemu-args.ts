@@ -1,6 +1,13 @@
 import { stateVolumes } from "../../../crds/index.ts";
 import type { Uefi } from "../machine/index.ts";
-import { checkDefinition, type Machine, type MachineSpec, TPM_SOCKET, UEFI_VARIABLES_NODE } from "../machine/index.ts";
+import {
+  checkDefinition,
+  type Machine,
+  type MachineSpec,
+  mitigationsIn,
+  TPM_SOCKET,
+  UEFI_VARIABLES_NODE,
+} from "../machine/index.ts";
 import { guestId, imageFile, invalid } from "../names.ts";
 import { type Backends, deviceArguments, fileNode, json, readOnlyNode } from "./device-args.ts";
 import { HELD_MONITOR, MIGRATION_MONITOR, SHARED_MONITOR } from "./monitors.ts";
@@ -59,11 +66,12 @@ function boardArguments({ spec, memoryBytes }: Machine, setup: Setup): string[] 
   const { hardware, accelerator, translationBufferMiB = memoryBytes / MIB / 2, uefi, disks } = setup;
   const isWindows = spec.operatingSystem === "Windows";
   const model = hardware.cpuModel === "host" && accelerator === "TCG" ? "max" : checked(hardware.cpuModel, "CPU model");
+  const flags = [...mitigationsIn(hardware.cpuFlags).map((flag) => `${flag}=on`), ...(isWindows ? [HYPER_V] : [])];
   const buffer = Math.min(512, Math.max(32, Math.floor(translationBufferMiB)));
   const type = checked(hardware.machineType, "machine type");
   const common = [
     ...["-accel", accelerator === "KVM" ? "kvm" : `tcg,thread=multi,tb-size=${buffer}`],
-    ...["-cpu", isWindows && accelerator === "KVM" ? `${model},${HYPER_V}` : model],
+    ...["-cpu", [model, ...(accelerator === "KVM" ? flags : [])].join()],
     ...(isWindows ? ["-rtc", "base=localtime,driftfix=slew"] : []),
   ];
   if (uefi === undefined) return ["-machine", type, ...common];

@@ -1,13 +1,13 @@
 /** What the check of a target compares. */
-import { type Guest, volumesOf } from "../../../crds/index.ts";
+import { CROSS_VENDOR_ANNOTATION, type Guest, volumesOf } from "../../../crds/index.ts";
 import { QuorateError } from "../../../lib/errors.ts";
-import { memoryUse } from "../../host/index.ts";
+import { type Host, memoryUse } from "../../host/index.ts";
 import type { Needs, Offer } from "../types.ts";
 import { carriedVolumes, type LiveParts, requireNamedNetworks, storageOf } from "./parts.ts";
 
 /** A named CPU model stands for its features: each QEMU knows best whether its host can run one. */
 export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
-  const { namespace, drivers, machines, media } = parts;
+  const { host, namespace, drivers, machines, media } = parts;
   const { name } = guest.metadata;
   if (guest.spec.machine === undefined) throw new QuorateError("LiveUnavailable", "it is no machine");
   const machine = await drivers.live.describe({ namespace, name });
@@ -15,20 +15,26 @@ export async function needsOf(parts: LiveParts, guest: Guest): Promise<Needs> {
   if (machine.sizes.seed !== undefined && (await media.seeds.read(name)) === undefined)
     throw new QuorateError("LiveUnavailable", "its cloud-init disk is missing on this host; restart it once");
   const { hardware, networks = [] } = machine.definition.spec;
-  const { machineType = "", cpuModel = "host" } = hardware ?? {};
+  const { machineType = "", cpuModel = "host", cpuFlags = [] } = hardware ?? {};
   const { copied, whole } = carriedVolumes(parts, guest, machine);
   const volumes = [...copied, ...whole].map(async (ref) => ({
     name: ref.volume,
     storageName: ref.storage,
     bytes: (await storageOf(parts, ref).incoming?.usedBytes(ref)) ?? 0,
   }));
+  // Under KVM, even a named model has the vendor of its host.
+  const isBoundToVendor =
+    machine.accelerator === "KVM" && guest.metadata.annotations?.[CROSS_VENDOR_ANNOTATION] !== "true";
   return {
     volumes: await Promise.all(volumes),
     machineType,
     qemuVersion: machine.version,
     accelerator: machine.accelerator,
     cpuFeatures:
-      cpuModel === "host" ? await machines.cpuFeatures((await machines.require(name, {})).offer) : [cpuModel],
+      cpuModel === "host"
+        ? await machines.cpuFeatures((await machines.require(name, {})).offer)
+        : [cpuModel, ...cpuFlags],
+    cpuVendor: isBoundToVendor ? await cpuVendorOf(host) : undefined,
     bridges: [...new Set(networks.map(({ bridge }) => bridge))],
     memoryBytes: machine.memoryBytes,
   };
@@ -51,9 +57,14 @@ export async function offerFor({ host, machines, storages }: LiveParts, guest: G
     qemuVersion: offer.version,
     accelerator: offer.accelerator,
     cpuFeatures: [...offer.cpuModels, ...(await machines.cpuFeatures(offer))],
+    cpuVendor: await cpuVendorOf(host),
     bridges: offer.bridges ?? [],
     freeMemoryBytes: (await memoryUse(host))?.availableBytes ?? 0,
     freeBytes,
     copies,
   };
+}
+
+async function cpuVendorOf(host: Host): Promise<string | undefined> {
+  return /^vendor_id\s*: (\S+)/m.exec(String(await host.readFile("/proc/cpuinfo")))?.[1];
 }

@@ -2821,6 +2821,15 @@ spec:
                       type: string
                       maxLength: 63
                       description: CPU model of QEMU, or host.
+                    cpuFlags:
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      description: Mitigations of speculative execution that are added to the model. They are those that all nodes had when the model was chosen.
+                      items:
+                        type: string
+                        maxLength: 32
+                        description: One CPU flag of QEMU.
                     uuid:
                       type: string
                       maxLength: 36
