@@ -49,8 +49,13 @@ export class LabCgroups {
 
   /** The folder of a host's group in the v1 freezer; undefined when the unified hierarchy freezes. */
   freezer(host: string): string | undefined {
-    const freezer = this.#v1.find((folder) => folder.endsWith("/freezer"));
-    return freezer && join(freezer, this.#group, host);
+    return this.v1("freezer", host);
+  }
+
+  /** The folder of a host's group in the v1 hierarchy of a controller, if this machine has that. */
+  v1(controller: string, host: string): string | undefined {
+    const hierarchy = this.#v1.find((folder) => folder.endsWith(`/${controller}`));
+    return hierarchy && join(hierarchy, this.#group, host);
   }
 
   /** Whether any process of the host lives. */

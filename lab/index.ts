@@ -5,6 +5,7 @@ export { ensureGuestImages } from "./guest-images.ts";
 export type { LabHost } from "./host.ts";
 export { buildKernel, modulesInOrder } from "./kernel.ts";
 export { findLab, Lab } from "./lab.ts";
+export { limitMemory } from "./memory-limit.ts";
 export { API_PORT } from "./network.ts";
 export { apiAddresses } from "./nodes.ts";
 export { showOwnLoads } from "./own-load.ts";

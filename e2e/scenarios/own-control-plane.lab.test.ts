@@ -1,28 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Lab, type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
-import { neverTwo } from "./membership.ts";
+import { waitFor, whyNoLab } from "../../lab/index.ts";
+import { systemClock } from "../../lib/clock.ts";
+import { neverTwo, undisturbed } from "./membership.ts";
+import { concentrate, pullPlug, resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";
+import { saturated } from "./saturation.ts";
 import { sceneOf } from "./scene.ts";
-import { hostOf, installSharedGuest, processOf, untilOnline } from "./shared-guest.ts";
+import { hostOf, installSharedGuest, processOf } from "./shared-guest.ts";
 import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
-const SLOWLY = { intervalMs: 1_000 };
-const PKI = "/etc/kubernetes/pki/etcd";
+const SATURATED_SECONDS = Number(process.env.QUORATE_SATURATED_SECONDS ?? 600);
 
 describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
-  const scene = sceneOf("own-plane", installSharedGuest, { hosts: 3, controlPlane: "hosts" });
-
-  async function untilHealthy(): Promise<void> {
-    const { lab, installed } = scene();
-    for (const host of lab.hosts) {
-      const isReady = () => host.run("curl", ["--fail", "--silent", "--insecure", "https://127.0.0.1:6443/readyz"]);
-      await waitFor(isReady, 300_000, `the API server of ${host.name}`, SLOWLY);
-      await untilOnline(installed, host, 300_000);
-    }
-    const rollout = ["rollout", "status", "-n", "quorate-system", "deployment/quorate-controllers"];
-    await lab.kubectl(rollout, { timeoutMs: 300_000 });
-  }
+  const scene = sceneOf("own-plane", installSharedGuest, { hosts: 3, controlPlane: "hosts", debian: 13 });
 
   it("check and the Cluster report it", async () => {
     const { installed } = scene();
@@ -30,18 +21,26 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
     assert.match(await installed.plugin("check"), /OK +control plane +.* runs on n1, n2, n3/);
   });
 
-  it("the host with the etcd leader and the leading controller loses power: its guest fails over", async () => {
+  it(`guests saturate CPU, memory and disk for ${SATURATED_SECONDS} s: no host is fenced, and quorum holds`, async () => {
     const { lab, installed } = scene();
-    await untilHealthy();
-    const host = await leadingController(lab);
-    if ((await hostOf(installed)) !== host) await installed.migrate("web1", host.name);
-    await installed.untilRunning("web1", 120_000, host.name);
-    await waitFor(() => leadsEtcd(lab, host), 60_000, `${host.name} to lead etcd`, SLOWLY);
-    assert.equal(await leadingController(lab), host);
-    // Without the cut, the machine's kernel would close the connections of the killed processes.
-    await host.cut();
+    await untilHealthy(installed);
+    const host = await hostOf(installed);
+    assert.match(await host.output("cat", [`/proc/${await processOf(host)}/cgroup`]), /\/quorate\.slice\//);
+    assert.equal(await host.output("systemctl", ["show", "--value", "--property=CPUWeight", "quorate.slice"]), "50");
+    const names = lab.hosts.map(({ name }) => name);
+    await undisturbed(scene(), names, async () => {
+      await saturated(lab, () => systemClock.sleep(SATURATED_SECONDS * 1000));
+      await untilHealthy(installed);
+    });
+    assert.equal(await hostOf(installed), host);
+  });
+
+  it("the host with the etcd leader, the leading controller and the API server in use loses power: its guest fails over", async () => {
+    const { lab, installed } = scene();
+    await untilHealthy(installed);
+    const host = await concentrate(installed);
     const timeline = new Timeline("the host with the etcd leader and the leading controller loses power");
-    await host.powerOff();
+    await pullPlug(host);
     await untilRecovered(installed, host, timeline, 180_000);
     timeline.record();
     await installed.untilCondition("ControlPlaneRedundant=False", 60_000);
@@ -51,7 +50,7 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
 
   it("all hosts lose power: Kubernetes, the cluster and the guest return without a command", async () => {
     const { lab, installed } = scene();
-    await untilHealthy();
+    await untilHealthy(installed);
     const host = await hostOf(installed);
     await Promise.all(lab.hosts.map((each) => each.powerOff()));
     const timeline = new Timeline("power is back for hosts with their own control plane");
@@ -60,7 +59,7 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
     timeline.mark("API server ready");
     await waitFor(async () => (await processOf(host)) !== "", 300_000, `web1 to run on ${host.name}`, SLOWLY);
     timeline.mark("guest runs");
-    await untilHealthy();
+    await untilHealthy(installed);
     await installed.untilRunning("web1", 60_000, host.name);
     timeline.record();
     neverTwo(scene());
@@ -69,7 +68,7 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
 
   it("a rolling reboot ends with a healthy control plane", async () => {
     const { lab, installed } = scene();
-    await untilHealthy();
+    await untilHealthy(installed);
     await installed.startPlugin(["reboot", "--all", "--timeout=4m"], { timeout: 600_000 });
     const { controlPlaneNodes = [] } = (await installed.cluster()).status ?? {};
     assert.equal(controlPlaneNodes.filter(({ ready }) => ready).length, 3);
@@ -77,31 +76,3 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
     assert.deepEqual(resets(lab), []);
   });
 });
-
-async function leadingController(lab: Lab): Promise<LabHost> {
-  const field = (namespace: string, object: string, name: string) =>
-    lab.kubectl(["get", "-n", namespace, object, `--output=jsonpath={.spec.${name}}`]);
-  const [, pod] = (await field("kube-system", "lease/quorate-controllers", "holderIdentity")).split(/[/_]/);
-  return lab.host(await field("quorate-system", `pod/${pod}`, "nodeName"));
-}
-
-/** If it does not, the leader is asked to hand over. */
-async function leadsEtcd(lab: Lab, host: LabHost): Promise<boolean> {
-  const { header, leader } = await askEtcd(host, "status", {});
-  if (header.member_id === leader) return true;
-  // Only the leader accepts this.
-  await Promise.any(lab.hosts.map((each) => askEtcd(each, "transfer-leadership", { targetID: header.member_id })));
-  return false;
-}
-
-async function askEtcd(host: LabHost, call: string, body: object) {
-  const identity = ["--cacert", `${PKI}/ca.crt`, "--cert", `${PKI}/peer.crt`, "--key", `${PKI}/peer.key`];
-  const request = ["--data", JSON.stringify(body), `https://127.0.0.1:2379/v3/maintenance/${call}`];
-  const answer = await host.output("curl", ["--fail", "--silent", ...identity, ...request]);
-  return JSON.parse(answer) as { header: { member_id: string }; leader: string };
-}
-
-/** The hosts that a watchdog has reset. */
-function resets({ hosts }: Lab): string[] {
-  return hosts.filter((host) => host.watchdogEvents().some(({ event }) => event === "expired")).map(({ name }) => name);
-}

@@ -22,6 +22,10 @@ export class Timeline {
     return (systemClock.elapsedMs() - this.#began) / 1000;
   }
 
+  get moments(): readonly { readonly seconds: number }[] {
+    return this.#moments;
+  }
+
   mark(moment: string): number {
     const { seconds } = this;
     this.#moments.push({ moment, seconds: Math.round(seconds * 10) / 10 });

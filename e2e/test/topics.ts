@@ -261,8 +261,12 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     only: labs("cold-start", "import", "init"),
   },
   "own-control-plane": {
-    about: "hosts that run their own Kubernetes lose power, one and then all",
+    about: "hosts that run their own Kubernetes are saturated, lose power, and reboot",
     only: labs("own-control-plane"),
+  },
+  "third-machine": {
+    about: "two hosts and a third machine with an etcd member and the QDevice: each loses power",
+    only: labs("third-machine"),
   },
   "two-hosts": { about: "two hosts with a QDevice", only: labs("two-hosts") },
   "grow-and-shrink": { about: "from three hosts to nine and back", only: labs("grow-and-shrink") },
