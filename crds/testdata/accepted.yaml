@@ -212,6 +212,17 @@
           MIIB
           -----END CERTIFICATE-----
 
+- name: the file of a QDevice's authority, which begins with a description
+  manifest:
+    kind: Cluster
+    metadata: { name: lab }
+    spec:
+      links:
+        - { network: 10.6.0.0/24 }
+      qdevice:
+        host: qnetd.example
+        certificateAuthority: "Certificate:\n    Data:\n\n-----BEGIN CERTIFICATE-----\nMIIB\r\nAAAA\n-----END CERTIFICATE-----\n"
+
 - name: a QDevice that Quorate runs
   manifest:
     kind: Cluster
