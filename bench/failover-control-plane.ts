@@ -2,7 +2,6 @@
  * What it costs when the lost host also has the etcd leader, the leading controller and the API server in use: the same losses in a lab with an
  * external control plane, and in one with kubeadm's on the hosts.
  */
-import { parseArgs } from "node:util";
 import { concentrate, pullPlug, untilHealthy } from "../e2e/scenarios/own-control-plane.ts";
 import { hostOf, installSharedGuest, SHARED, untilOnline } from "../e2e/scenarios/shared-guest.ts";
 import { Timeline, untilRecovered } from "../e2e/scenarios/timeline.ts";
@@ -14,6 +13,11 @@ import { machine } from "./table.ts";
 
 const LOSSES_COMPARED: readonly Loss[] = [{ ...LOSSES.power, begin: pullPlug }, LOSSES.cut];
 const progress = (line: string) => process.stderr.write(`    ${line}\n`);
+
+export async function failoverByControlPlane({ runs }: { runs: number }): Promise<void> {
+  const rows = [...(await measure("external", runs)), ...(await measure("hosts", runs))];
+  printRecoveries(`failover by control plane: seconds from the fault, ${runs} runs each; ${machine()}`, rows);
+}
 
 async function measure(controlPlane: "external" | "hosts", runs: number): Promise<string[][]> {
   const onReset = { reboot: false, delaySeconds: 0 };
@@ -42,10 +46,3 @@ async function lose(loss: Loss, installed: Installed): Promise<Recovery> {
   const [ordered = Infinity, runs = Infinity] = timeline.moments.map(({ seconds }) => seconds);
   return { ordered, runs, wasReset: true };
 }
-
-const runs = Number(parseArgs({ options: { runs: { type: "string", default: "5" } } }).values.runs);
-if (!Number.isInteger(runs) || runs < 1) throw new Error("--runs: give a whole number above 0");
-printRecoveries(`failover by control plane: seconds from the fault, ${runs} runs each; ${machine()}`, [
-  ...(await measure("external", runs)),
-  ...(await measure("hosts", runs)),
-]);

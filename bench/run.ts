@@ -9,6 +9,7 @@ import { atRest } from "./at-rest.ts";
 import { backups } from "./backups.ts";
 import { containers } from "./containers.ts";
 import { failover } from "./failover.ts";
+import { failoverByControlPlane } from "./failover-control-plane.ts";
 import { failoverOfMany } from "./failover-many.ts";
 import { idle } from "./idle.ts";
 import { intervals } from "./intervals.ts";
@@ -45,6 +46,8 @@ const USAGE = `usage: node bench/run.ts [BENCH ...]     (default: all)
   failover-many    a host with many services is cut off: seconds until the last one runs, beside Pacemaker, in two labs (root; minutes)
       --guests N       how many [50 here]
       --failover NAME  Quorate's profile, fast or default [default]
+  failover-control-plane   a host is lost with an external control plane, and with kubeadm's on the hosts, in two labs (root; a minute for each run)
+      --runs N         of each loss [5 here]
   live             live migration beside virsh and stop-and-move: seconds, downtime and bytes, in a lab (root; minutes)
       --runs N         medians of so many rounds [3]
       --links LIST     Mbit/s of the link, each with a table; 0 for no limit [1000,0]
@@ -171,6 +174,11 @@ const benches: Readonly<Record<string, () => Promise<void> | void>> = {
     const why = whyNoLab();
     if (why !== undefined) return console.log(`\nfailover-many: not run: ${why}`);
     return failoverOfMany({ guests: count("guests", 50), timings: profileTimings(values.failover) });
+  },
+  "failover-control-plane": () => {
+    const why = whyNoLab();
+    if (why === undefined) return failoverByControlPlane({ runs: count("runs", 5) });
+    console.log(`\nfailover-control-plane: not run: ${why}`);
   },
   live: () => {
     const why = whyNoLab();
