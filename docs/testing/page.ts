@@ -61,15 +61,22 @@ export async function type(block: Block, { kubeconfig, path, folder }: Reader): 
 
 /**
  * Follows a page from its first block to its last.
+ * @param substitutes run in place of the block that contains their key, such as one that needs the internet
  * @returns what the page shows and did not come, with what came instead
  * @throws when a command fails
  */
-export async function follow(page: string, reader: Reader): Promise<string[]> {
+export async function follow(
+  page: string,
+  reader: Reader,
+  substitutes: Readonly<Record<string, () => Promise<void>>> = {},
+): Promise<string[]> {
   const problems: string[] = [];
   let printed = "";
   for (const block of blocksOf(page)) {
     if (block.hosts.length > 0 && reader.lab !== true) continue;
-    if (block.language === "sh") printed = await type(block, reader);
+    const [, substitute] = Object.entries(substitutes).find(([key]) => block.text.includes(key)) ?? [];
+    if (substitute !== undefined) await substitute();
+    else if (block.language === "sh") printed = await type(block, reader);
     if (block.language !== "text") continue;
     const absent = missing(block.text, printed);
     if (absent.length > 0)

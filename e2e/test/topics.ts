@@ -264,6 +264,10 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
     about: "hosts that run their own Kubernetes are saturated, lose power, and reboot",
     only: labs("own-control-plane"),
   },
+  "first-cluster": {
+    about: "the page from three Debian 13 hosts to a failover, with kubeadm; then a cold start and a rolling reboot",
+    only: labs("first-cluster"),
+  },
   "third-machine": {
     about: "two hosts and a third machine with an etcd member and the QDevice: each loses power",
     only: labs("third-machine"),

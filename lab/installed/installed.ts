@@ -35,7 +35,8 @@ export class Installed {
   /** Path of the archive of the image it was installed from. */
   readonly image: string;
 
-  private constructor(lab: Lab, image: string) {
+  /** For a lab in which the chart is installed by other means. Otherwise use `install`. */
+  constructor(lab: Lab, image: string) {
     this.lab = lab;
     this.image = image;
   }
