@@ -26,6 +26,8 @@ export interface EndpointSlice {
 /** The EndpointSlice that lists the API servers. */
 export const API_SERVERS_PATH = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
 const DISCOVER_EVERY_MS = 60_000;
+/** Kubernetes lists only the servers that are up. One that has returned since the last discovery may be the only one left. */
+const KEEP_UNLISTED_MS = 3_600_000;
 const PROBES = { baseMs: 1_000, maxMs: 16_000 };
 /** After this, the other servers are asked too. The present one stays in use if it still answers first. */
 const PATIENCE_MS = 1_000;
@@ -52,10 +54,16 @@ export class ApiServers {
 
   async #discover(signal: AbortSignal): Promise<void> {
     const { transport, memory, clock, log } = this.#options;
+    const listedAt = new Map(this.#origins.map((origin) => [origin, clock.elapsedMs()]));
     for (; ; await clock.sleep(DISCOVER_EVERY_MS, signal)) {
       try {
-        const origins = originsOf(JSON.parse(await transport.text({ ...get(API_SERVERS_PATH, 10_000), signal })));
-        if (origins.length === 0 || origins.join() === this.#origins.join()) continue;
+        const listed = originsOf(JSON.parse(await transport.text({ ...get(API_SERVERS_PATH, 10_000), signal })));
+        if (listed.length === 0) continue;
+        const now = clock.elapsedMs();
+        for (const origin of listed) listedAt.set(origin, now);
+        for (const [origin, at] of listedAt) if (now - at > KEEP_UNLISTED_MS) listedAt.delete(origin);
+        const origins = [...listedAt.keys()].sort();
+        if (origins.join() === this.#origins.join()) continue;
         this.#origins = origins;
         await memory.write(origins);
       } catch (error) {
