@@ -25,6 +25,7 @@ test("a unit gets its own files, two devices, and nothing else of its host", asy
     "PrivateTmp=yes",
     "TemporaryFileSystem=/run:mode=0755",
     "RestrictAddressFamilies=AF_UNIX",
+    "LimitNOFILE=524288",
     `BindPaths=${FOLDER}`,
     "BindPaths=/tank/a\\:\\ b/disk.raw",
     "DeviceAllow=/dev/zvol/x rw",
