@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { waitFor, whyNoLab } from "../../lab/index.ts";
+import { type LabHost, waitFor, whyNoLab } from "../../lab/index.ts";
 import { systemClock } from "../../lib/clock.ts";
 import { neverTwo, undisturbed } from "./membership.ts";
 import { concentrate, pullPlug, resets, SLOWLY, untilHealthy } from "./own-control-plane.ts";
@@ -11,6 +11,7 @@ import { Timeline, untilRecovered } from "./timeline.ts";
 
 const skip = whyNoLab() ?? false;
 const SATURATED_SECONDS = Number(process.env.QUORATE_SATURATED_SECONDS ?? 600);
+const LOSSES = { "loses power": pullPlug, "is cut off": (host: LabHost) => host.cut() };
 
 describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
   const scene = sceneOf("own-plane", installSharedGuest, { hosts: 3, controlPlane: "hosts", debian: 13 });
@@ -35,22 +36,25 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
     assert.equal(await hostOf(installed), host);
   });
 
-  it("the host with the etcd leader, the leading controller and the API server in use loses power: its guest fails over", async () => {
-    const { lab, installed } = scene();
-    await untilHealthy(installed);
-    const host = await concentrate(installed);
-    const timeline = new Timeline("the host with the etcd leader and the leading controller loses power");
-    await pullPlug(host);
-    await untilRecovered(installed, host, timeline, 180_000);
-    timeline.record();
-    await installed.untilCondition("ControlPlaneRedundant=False", 60_000);
-    neverTwo(scene());
-    assert.deepEqual(resets(lab), []);
-  });
+  for (const [loss, begin] of Object.entries(LOSSES))
+    it(`the host with the etcd leader, the leading controller and the API server in use ${loss}: its guest fails over`, async () => {
+      const { lab, installed } = scene();
+      await untilHealthy(installed);
+      const host = await concentrate(installed);
+      const earlier = resets(lab);
+      const timeline = new Timeline(`the host with the etcd leader and the leading controller ${loss}`);
+      await begin(host);
+      await untilRecovered(installed, host, timeline, 180_000);
+      timeline.record();
+      await installed.untilCondition("ControlPlaneRedundant=False", 60_000);
+      neverTwo(scene());
+      assert.deepEqual(resets(lab), begin === pullPlug ? earlier : [...earlier, host.name].sort());
+    });
 
   it("all hosts lose power: Kubernetes, the cluster and the guest return without a command", async () => {
     const { lab, installed } = scene();
     await untilHealthy(installed);
+    const earlier = resets(lab);
     const host = await hostOf(installed);
     await Promise.all(lab.hosts.map((each) => each.powerOff()));
     const timeline = new Timeline("power is back for hosts with their own control plane");
@@ -63,16 +67,17 @@ describe("a control plane on the hosts, set up by kubeadm", { skip }, () => {
     await installed.untilRunning("web1", 60_000, host.name);
     timeline.record();
     neverTwo(scene());
-    assert.deepEqual(resets(lab), []);
+    assert.deepEqual(resets(lab), earlier);
   });
 
   it("a rolling reboot ends with a healthy control plane", async () => {
     const { lab, installed } = scene();
     await untilHealthy(installed);
+    const earlier = resets(lab);
     await installed.startPlugin(["reboot", "--all", "--timeout=4m"], { timeout: 600_000 });
     const { controlPlaneNodes = [] } = (await installed.cluster()).status ?? {};
     assert.equal(controlPlaneNodes.filter(({ ready }) => ready).length, 3);
     neverTwo(scene());
-    assert.deepEqual(resets(lab), []);
+    assert.deepEqual(resets(lab), earlier);
   });
 });

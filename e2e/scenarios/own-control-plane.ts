@@ -38,9 +38,9 @@ export async function pullPlug(host: LabHost): Promise<void> {
   await host.powerOff();
 }
 
-/** The hosts that a watchdog has reset. */
+/** The host of each reset by a watchdog. */
 export function resets({ hosts }: Lab): string[] {
-  return hosts.filter((host) => host.watchdogEvents().some(({ event }) => event === "expired")).map(({ name }) => name);
+  return hosts.flatMap((host) => host.watchdogEvents().flatMap(({ event }) => (event === "expired" ? host.name : [])));
 }
 
 async function leadingController(lab: Lab): Promise<LabHost> {
