@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 
 const root = join(import.meta.dirname, "..");
-const pages = ["README.md", "CONTRIBUTING.md", ...globSync("docs/**/*.md", { cwd: root })];
+const pages = globSync(["*.md", "{agent,charts,docs,lab,simulator}/**/*.md"], { cwd: root });
 
 describe("the links of the pages", () => {
   it("lead to a file, and to a heading that it has", () => {
