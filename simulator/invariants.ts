@@ -39,9 +39,9 @@ import { checkFence } from "../plugin/failover/prove.ts";
 import type { MemoryApi, StoreWrite } from "./api/memory-api.ts";
 import { NAMESPACE } from "./cluster-objects.ts";
 import type { Guests } from "./guests.ts";
-import type { Leak } from "./protection/leaks.ts";
 import type { Recorder, SimEvent } from "./recorder.ts";
 import type { Op, Scenario } from "./scenario.ts";
+import type { Leak } from "./storage-moves/move-rules.ts";
 
 /** After these operations, a guest may rightly wait for a person. Only the strict invariants count then. */
 const ADMINISTRATION = [

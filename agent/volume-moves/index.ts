@@ -1,5 +1,5 @@
 /** Moves volumes to the storages that their Guests name. */
-export type { DiskCopier } from "./disk-copier.ts";
+export type { CopyOptions, DiskCopier, DiskPair } from "./disk-copier.ts";
 export { HostCopier } from "./host-copier.ts";
 export { MoveReports } from "./reports.ts";
 export { VolumeMoves } from "./volume-moves.ts";

@@ -58,7 +58,8 @@ export class Journals {
   async load(): Promise<void> {
     const prefix = `${this.#namespace}.`;
     for (const file of await this.#host.folders.list(PATHS.volumeMoves))
-      if (file.startsWith(prefix) && file.endsWith(".json")) await this.read(file.slice(prefix.length, -".json".length));
+      if (file.startsWith(prefix) && file.endsWith(".json"))
+        await this.read(file.slice(prefix.length, -".json".length));
   }
 
   /** A damaged journal holds its guest, and must not end the agent. */

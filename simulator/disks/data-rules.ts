@@ -32,7 +32,6 @@ import type { StoreWrite } from "../api/memory-api.ts";
 import { isAdopted, NAMESPACE } from "../cluster-objects.ts";
 import type { Stage } from "../stage.ts";
 import { UsableCopies } from "../storage-moves/move-rules.ts";
-import { reached } from "../storage-moves/steps.ts";
 import type { DiskObserver, Writer } from "./disks.ts";
 import { Health } from "./health.ts";
 import { heldBack } from "./held-back.ts";
@@ -245,7 +244,7 @@ export class DataRules implements DiskObserver {
       this.#world.env("data.moved", { subject: metadata.name, node: status?.nodeName, volume, storage });
     if (moved.length === 0) return;
     this.#requireCopies();
-    time.after(0, () => reached(disks, "recorded", metadata.name, status?.nodeName ?? ""));
+    time.after(0, () => disks.reached("recorded", metadata.name, status?.nodeName ?? ""));
   }
 
   #requireCopies(): void {

@@ -3,8 +3,7 @@ import type { Guests } from "../guests.ts";
 import { Migrations } from "../live/migrations.ts";
 import { Repository } from "../protection/repository.ts";
 import type { Scenario } from "../scenario.ts";
-import type { Mirror } from "../storage-moves/memory-switcher.ts";
-import { reached } from "../storage-moves/steps.ts";
+import type { MoveStep } from "../storage-moves/steps.ts";
 import type { VirtualTime } from "../virtual-time.ts";
 import { storagesOf, volumeIds } from "./objects.ts";
 import { PlacedDisks } from "./placed-disks.ts";
@@ -34,6 +33,16 @@ export interface Writer {
 export interface Restored {
   readonly node: string;
   readonly record: DataRecord;
+}
+
+/** Of a disk that moves to another storage. */
+interface Mirror {
+  readonly pool: Pool;
+  readonly target: Volume;
+  /** Virtual milliseconds. */
+  readonly readyAt: number;
+  /** It copies only tracked blocks, and nothing has copied the others. */
+  readonly hasGaps: boolean;
 }
 
 /** What one process of a guest has open. */
@@ -104,7 +113,7 @@ export class Disks {
     this.transfers = new Transfers(parts.linked);
     this.transfers.onStream = ({ volume, step }, from) => {
       if (this.at(from).poolOf(volume).storage !== volume.storage)
-        reached(this, step.from === undefined ? "seed" : "last", this.writerOf(volume.vmid, from)?.name, from);
+        this.reached(step.from === undefined ? "seed" : "last", this.writerOf(volume.vmid, from)?.name, from);
     };
     let last = 0;
     this.#surroundings = {
@@ -167,6 +176,15 @@ export class Disks {
   /** The disks of the guest's last process there, which may be starting or have ended. */
   opened(name: string, node: string): PlacedDisks {
     return new PlacedDisks(({ volume }) => this.pool(node, this.#open.get(`${name}@${node}`)?.storages.get(volume)));
+  }
+
+  /** Lets the faults strike that wait for this step of a storage move. `$target` is the first other host with a copy. */
+  reached(step: MoveStep, guest: string | undefined, source: string): void {
+    const [id] = this.writers.get(guest ?? "")?.volumes ?? [];
+    if (id === undefined) return;
+    const holders = this.pools.filter((pool) => pool.node !== source && pool.find(id)?.replicaOf !== undefined);
+    const target = holders.map(({ node }) => node).sort()[0] ?? source;
+    this.migrations.reached(step, { source, target }, "volume.at");
   }
 
   /** Undefined: the guest has no process there. */

@@ -21,7 +21,7 @@ import type { Process } from "../process.ts";
 import type { Usage } from "../scenario.ts";
 import type { Seams } from "../seams.ts";
 import { MemoryCopier } from "../storage-moves/memory-copier.ts";
-import { type MoveStep, reached } from "../storage-moves/steps.ts";
+import type { MoveStep } from "../storage-moves/steps.ts";
 import type { Disk } from "./disk.ts";
 import { GuestUnits } from "./guest-units.ts";
 
@@ -60,7 +60,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   const { node, namespace } = options;
   const { disks, agent } = simulated;
   const access = new PoolAccess(disks.pool(node), agent, simulated.files);
-  const step = (name: MoveStep, vmid: number) => reached(disks, name, disks.writerOf(vmid, node)?.name, node);
+  const step = (name: MoveStep, vmid: number) => disks.reached(name, disks.writerOf(vmid, node)?.name, node);
   const driverOf = ({ storage }: Pool) => new MemoryStorage(access.on(storage), ({ vmid }) => step("retire", vmid));
   const storages = new Map(disks.poolsOf(node).map((pool) => [pool.storage, driverOf(pool)]));
   const { target = (given) => given } = simulated.seams;

@@ -2,12 +2,7 @@ import { PATHS } from "../../agent/runtime/index.ts";
 import { BACKUP_IN_USE_LABEL, BACKUPS, DRILL_LABEL, GUEST_SNAPSHOTS, GUESTS, type Guest } from "../../crds/index.ts";
 import { OPEN } from "../disks/memory-snapshots.ts";
 import type { Stage } from "../stage.ts";
-import { leftOfMoves } from "../storage-moves/move-rules.ts";
-
-export interface Leak {
-  readonly node: string | undefined;
-  readonly what: string;
-}
+import { type Leak, leftOfMoves } from "../storage-moves/move-rules.ts";
 
 const TEMPORARY = [`${PATHS.backups}/staging`, PATHS.scratch, PATHS.volumeMoves];
 

@@ -2,20 +2,11 @@
 import type { DiskMirrors, DiskSwitcher } from "../../agent/guests/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Disks, OpenDisks } from "../disks/disks.ts";
-import { type Pool, type Volume, volumeAt } from "../disks/pool.ts";
+import { volumeAt } from "../disks/pool.ts";
 import { TORN } from "../disks/records.ts";
 import type { Guests } from "../guests.ts";
 import type { Process } from "../process.ts";
-import { type MoveStep, reached } from "./steps.ts";
-
-export interface Mirror {
-  readonly pool: Pool;
-  readonly target: Volume;
-  /** Virtual milliseconds. */
-  readonly readyAt: number;
-  /** It copies only tracked blocks, and nothing has copied the others. */
-  readonly hasGaps: boolean;
-}
+import type { MoveStep } from "./steps.ts";
 
 interface SwitcherParts {
   readonly guests: Guests;
@@ -46,7 +37,7 @@ export class MemorySwitcher implements DiskSwitcher {
     const open = await this.#ask(name);
     const held = new Map<string, number>();
     const ask = async (step?: MoveStep) => {
-      if (step !== undefined) reached(disks, step, name, node);
+      if (step !== undefined) disks.reached(step, name, node);
       if ((await this.#ask(name)) !== open) throw new QuorateError("GuestNotRunning", `${name} was restarted`);
       for (const { pool, target } of open.mirrors.values())
         if (pool.state !== "Available" || pool.find(target.id) !== target)
@@ -112,7 +103,7 @@ export class MemorySwitcher implements DiskSwitcher {
 
   async resume({ name }: { name: string }, storages: Readonly<Record<string, string>>): Promise<void> {
     const { disks, guests, node } = this.#parts;
-    if (disks.openOn(name, node)?.isPaused) reached(disks, "resume", name, node);
+    if (disks.openOn(name, node)?.isPaused) disks.reached("resume", name, node);
     const open = await this.#askIfRunning(name);
     if (!open?.isPaused) return;
     const writer = disks.writers.get(name);

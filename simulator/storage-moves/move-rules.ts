@@ -12,8 +12,12 @@ import {
 import { NAMESPACE } from "../cluster-objects.ts";
 import type { Writer } from "../disks/disks.ts";
 import { isTorn } from "../disks/records.ts";
-import type { Leak } from "../protection/leaks.ts";
 import type { Stage } from "../stage.ts";
+
+export interface Leak {
+  readonly node: string | undefined;
+  readonly what: string;
+}
 
 /** Only a person ends these. */
 const REFUSALS: readonly string[] = ["Mirrored", "SnapshotsInTheWay", "NotSupported"];

@@ -1,5 +1,3 @@
-import type { Disks } from "../disks/disks.ts";
-
 /**
  * The moments of a storage move, in their order. `seed`: the first stream of a new disk to a job's target. `drain`: the last run begins. `last`: it
  * sends a difference of a new disk. `switch`: the machine is about to be paused. `switched`: it has the new disks, and nothing records that.
@@ -18,12 +16,3 @@ export const MOVE_STEPS = [
   "retire",
 ] as const;
 export type MoveStep = (typeof MOVE_STEPS)[number];
-
-/** Lets the faults strike that wait for this step. `$target` is the first other host with a copy. */
-export function reached(disks: Disks, step: MoveStep, guest: string | undefined, source: string): void {
-  const [id] = disks.writers.get(guest ?? "")?.volumes ?? [];
-  if (id === undefined) return;
-  const holders = disks.pools.filter((pool) => pool.node !== source && pool.find(id)?.replicaOf !== undefined);
-  const target = holders.map(({ node }) => node).sort()[0] ?? source;
-  disks.migrations.reached(step, { source, target }, "volume.at");
-}
