@@ -17,6 +17,7 @@ import { explainFailures, stop } from "./web1.ts";
 
 const NAME = "moved";
 const JOB = `${NAME}.n2`;
+const VOLUMES = ["root", "records"];
 const BTRFS = ["old", "new"].map((name) => ({ name, type: "Btrfs", path: `/srv/btrfs/${name}` }));
 
 async function install(lab: Lab): Promise<Installed> {
@@ -49,10 +50,10 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
   const plugin = async (...words: string[]) =>
     (await scene().installed.startPlugin(words, { timeout: 300_000 })).stdout;
   const move = (storage: string) => plugin("move-disk", NAME, "records", "--to", storage);
-  const edit = (value: string) => {
-    const patch = [{ op: "replace", path: "/spec/volumes/2/storageName", value }];
-    return scene().installed.kubectl(["patch", "guest", NAME, "--type=json", "-p", JSON.stringify(patch)]);
-  };
+  const patch = (change: object) =>
+    scene().installed.kubectl(["patch", "guest", NAME, "--type=json", "-p", JSON.stringify([change])]);
+  const edit = (value: string, volume = "records") =>
+    patch({ op: "replace", path: `/spec/volumes/${VOLUMES.indexOf(volume)}/storageName`, value });
   const guest = () => scene().installed.guest(NAME);
   const storage = async () => (await guest()).status?.volumes?.find(({ name }) => name === "records")?.storageName;
   const untilMovedTo = (name: string) =>
@@ -60,8 +61,10 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
       `the move to ${name}`,
       async () => (await storage()) === name && findCondition(await guest(), "VolumesMoved")?.status === "True",
     );
-  const hasDisk = async (host: LabHost, on: string) =>
-    (await host.output("ls", [`/srv/btrfs/${on}`])).split("\n").includes(`vm-${(await guest()).status?.vmid}-records`);
+  const hasDisk = async (host: LabHost, on: string, volume = "records") =>
+    (await host.output("ls", [`/srv/btrfs/${on}`]))
+      .split("\n")
+      .includes(`vm-${(await guest()).status?.vmid}-${volume}`);
 
   /** @returns the last record that the guest has on both volumes */
   async function connect(): Promise<number> {
@@ -80,7 +83,7 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
   }
 
   before(async () => {
-    const spec = { name: NAME, storageName: "old", copies: ["n2"], hasWitness: true, records: { size: "32Mi" } };
+    const spec = { name: NAME, storageName: "old", copies: ["n2"], records: { size: "32Mi" } };
     address = await startLiveGuest(scene().installed, spec);
     await scene().installed.patch("haresource", NAME, { failback: "Never" });
     await connect();
@@ -109,16 +112,28 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
     await installed.kubectl(["delete", "guestsnapshot", "before"], { timeoutMs: PATIENCE_MS });
   });
 
+  // Not earlier: a guest with a volume on shared storage has no snapshots.
+  it("leaves the guest ready for a restart with a further volume", async () => {
+    const { installed } = scene();
+    const value = { name: "witness", storageName: SHARED, size: "1Mi" };
+    await stop(installed, NAME);
+    await patch({ op: "add", path: "/spec/volumes/-", value });
+    await plugin("start", NAME);
+    await connect();
+    await installed.replicate(JOB, PATIENCE_MS);
+    await assertUndisturbed();
+  });
+
   it("is cancelled by reverting the edit", async () => {
     const { lab, installed } = scene();
-    await installed.patch("replicationjob", JOB, { bandwidth: "1k" });
-    await edit("old");
+    await installed.patch("replicationjob", JOB, { bandwidth: "100k" });
+    await edit("new", "root");
     await until("the copy", async () => (await guest()).status?.volumeMoves?.[0]?.phase === "Replicating");
-    await edit("new");
+    await edit("old", "root");
     await installed.patch("replicationjob", JOB, { bandwidth: null });
     for (const host of lab.hosts)
-      await until("the clean-up", async () => journalOn(host) === undefined && !(await hasDisk(host, "old")));
-    assert.equal(await storage(), "new");
+      await until("the clean-up", async () => journalOn(host) === undefined && !(await hasDisk(host, "new", "root")));
+    assert.equal((await guest()).status?.volumes?.[0]?.storageName, "old");
     await assertUndisturbed();
   });
 
@@ -175,7 +190,7 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
     await installed.offerImage("debian", await ensureDebianContainer(console.log));
     const flags = ["--image=debian", "--storage=old", "--disk=400Mi", "--bridge=br0", "--node=n3", "--ha"];
     await plugin("create", "container", "small", ...flags);
-    const inside = (line: string) => plugin("exec", "small", "--", "sh", "-ec", line);
+    const inside = (line: string) => plugin("exec", "-n", NAMESPACE, "small", "--", "sh", "-ec", line);
     const show = "cat /srv/file; getfacl -p /srv/file";
     const files = await inside(`echo kept >/srv/file; chown mail /srv/file; setfacl -m u:backup:rw /srv/file; ${show}`);
     const run = async () => (await installed.guest("small")).status?.run?.number ?? 0;
