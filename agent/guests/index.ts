@@ -7,6 +7,7 @@ export { keptAfterRestore, notChanged, notReleased } from "./device-faults.ts";
 export type {
   Disk,
   DiskMirrors,
+  DiskSwitcher,
   GuestDefinition,
   GuestDriver,
   GuestFault,

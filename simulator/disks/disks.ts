@@ -36,7 +36,7 @@ export interface Restored {
 }
 
 /** Of a disk that moves to another storage. */
-interface Mirror {
+export interface Mirror {
   readonly pool: Pool;
   readonly target: Volume;
   /** Virtual milliseconds. */
