@@ -59,10 +59,11 @@ export async function requireSpace(parts: MoveParts, sources: readonly Source[])
   }
 }
 
-async function usedBytes(parts: MoveParts, { pair: { from }, state, snapshots }: Source): Promise<number> {
-  const driver = driverOf(parts, from);
-  const withSnapshots = snapshots.length > 0 ? await driver.replication?.usedBytes?.(from) : undefined;
-  return withSnapshots ?? (await driver.incoming?.usedBytes(from)) ?? state.referencedBytes ?? 0;
+async function usedBytes(parts: MoveParts, { pair: { from, fileSystem }, state, snapshots }: Source): Promise<number> {
+  const { replication, incoming } = driverOf(parts, from);
+  // `incoming` measures only disks, and without their snapshots.
+  const measure = snapshots.length > 0 || fileSystem !== undefined ? replication : incoming;
+  return (await measure?.usedBytes?.(from)) ?? state.referencedBytes ?? 0;
 }
 
 function cannot({ to }: DiskPair): string {

@@ -185,14 +185,17 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
       assert.equal(witnessOf(scene().lab, SHARED).twice, undefined, "the guest met itself");
     });
 
-  it("restarts a container once, with all its files", async () => {
-    const { installed } = scene();
+  it("restarts a container once, with all its files, which its copy has too", async () => {
+    const { lab, installed } = scene();
     await installed.offerImage("debian", await ensureDebianContainer(console.log));
     const flags = ["--image=debian", "--storage=old", "--disk=400Mi", "--bridge=br0", "--node=n3", "--ha"];
     await plugin("create", "container", "small", ...flags);
     const inside = (line: string) => plugin("exec", "-n", NAMESPACE, "small", "--", "sh", "-ec", line);
     const show = "cat /srv/file; getfacl -p /srv/file";
     const files = await inside(`echo kept >/srv/file; chown mail /srv/file; setfacl -m u:backup:rw /srv/file; ${show}`);
+    const spec = { guestName: "small", targetNodeName: "n2" };
+    await installed.apply({ kind: "ReplicationJob", metadata: { name: "small.n2" }, spec });
+    await installed.replicate("small.n2", PATIENCE_MS);
     const run = async () => (await installed.guest("small")).status?.run?.number ?? 0;
     const first = await run();
     await plugin("move-disk", "small", "root", "--to", "new");
@@ -200,5 +203,8 @@ describe("a storage move", { skip: whyNoLab() ?? false }, () => {
     assert.equal(await until("its files", () => inside(show)), files);
     assert.equal(await run(), first + 1);
     assert.equal((await installed.guest("small")).status?.volumes?.[0]?.storageName, "new");
+    await lab.host("n3").powerOff();
+    await installed.untilRunning("small", PATIENCE_MS, "n2");
+    assert.equal(await until("its files after a failover", () => inside(show)), files);
   });
 });
