@@ -81,7 +81,7 @@ const CONNECTION_IDLES_MS = 30_000;
 
 /** Serves /metrics, /healthz and /readyz in plain HTTP. @throws when the port is taken. */
 export async function serveHealth(options: HealthServerOptions): Promise<HealthServer> {
-  const { default: collectDefaultMetrics } = await import("prom-client/lib/defaultMetrics.js");
+  const { collectDefaultMetrics } = await import("./process-metrics.ts");
   if (registry.getSingleMetric("process_cpu_seconds_total") === undefined)
     collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: options.lagEveryMs ?? 10 });
   const server = http.createServer((request, response) => {

@@ -498,7 +498,8 @@ function retirement(on: () => StoragesUnderTest): void {
   it("retires a disk that a confined machine has closed, but still has mounted", async (t) => {
     const { here, host } = on();
     const { root, path } = await made(on(), 153);
-    if (path.startsWith("/dev/") || here.type === "Directory") return t.skip("it has no mount of its own");
+    // These have no mount of their own.
+    if (path.startsWith("/dev/") || here.type === "Directory") return retire(here, root);
     // Of the storage, only the disk stays mounted there. A test host does not propagate its unmounts.
     const view = `mounts=$(findmnt -rno TARGET -t zfs,fuse.zfs,btrfs | grep ^/run/ | sort -r); touch /run/bound; mount --bind $0 /run/bound
 umount -l $mounts; mount -m -t tmpfs tmpfs $(echo "$mounts" | grep -Fx -e /run/pool -e /run/here)
