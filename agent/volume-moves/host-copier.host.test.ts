@@ -36,7 +36,7 @@ truncate -s \${fs#*:} $at.img; mkfs.btrfs -q --mixed $at.img; mount -m -o loop $
 const pairs = (usual: string[], long: string[]) => (LONG ? [...usual, ...long] : usual);
 const CASES = isKernelZfs
   ? {
-      disks: ["zfs zvol", "zvol zfs", "zvol nfs", "nfs zvol"],
+      disks: ["zfs zvol", "zvol zfs"],
       snapshots: ["zvol zvol2", "secret secret2"],
       files: ["zfs zfs2"],
       filesWithSnapshots: ["zfs zfs2"],
@@ -191,7 +191,7 @@ dd if=/dev/zero of=data bs=1M count=1 conv=notrunc status=none; touch -r stamp d
       await scribble((await copier.create(pair, [], calm)).path, 5);
       await kept.retire(from, 0);
       await driver(to.storage).branches?.replace(to, (await kept.open(branchName(from, 0))).path, 0);
-      const now = (await driver(to.storage).activate(to)).path;
+      const now = (await driver(to.storage).activate(to, "u1")).path;
       assert.equal(await sh(`md5sum <${now}`), sum);
       if (!now.startsWith("/dev/")) assert.equal(await sh(`stat -c %a:%F ${now}`), "600:regular file");
     });
@@ -208,7 +208,7 @@ dd if=/dev/zero of=data bs=1M count=1 conv=notrunc status=none; touch -r stamp d
       await assert.rejects(copier.sync(pair, "AtRest", calm), { reason: "NoSpace", message: /free space there/ });
     });
 
-  it("replaces a file that takes most of the quota, which holds again afterwards", { skip: isKernelZfs }, async () => {
+  it("replaces a file that takes most of the quota, which holds again afterwards", { skip: isKernelZfs && "not applicable: needs btrfs" }, async () => {
     const { pair, path } = await made("btrfs btrfs2", "Files");
     const disk = await copier.create(pair, [], calm);
     for (const mode of ["Snapshot", "AtRest"] as const) {

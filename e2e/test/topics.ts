@@ -170,7 +170,7 @@ export const TOPICS: Readonly<Record<string, Topic>> = {
   },
   ...kernelZfs("zfs"),
   ...kernelZfs("zvol"),
-  "zvol-guest": { about: "a confined QEMU on a replicated zvol", only: ["lab/machines/zvol-guest.lab.test.ts"] },
+  "zvol-guest": { about: "a confined QEMU on a zvol that is replicated or moved", only: ["lab/machines/zvol-guest.lab.test.ts"] },
   "zvol-live": { about: "live moves between two real QEMUs on zvols", only: ["lab/machines/zvol-live.lab.test.ts"] },
   "zfs-container": {
     about: "a container on ZFS in the kernel, under AppArmor",

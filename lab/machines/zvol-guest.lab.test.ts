@@ -14,3 +14,10 @@ test("a confined machine writes to its zvol, and goes on from the copy, there an
     "boot #3 on n1, incremental",
   ]);
 });
+
+test("a confined machine keeps writing while its disk moves between files and zvols", onKernelZfs, async () => {
+  const program = join(import.meta.dirname, "../../agent/guests/testing/zvol-move.ts");
+  const printed = await playOnZfs("zvol-move", program, ["files", "zvols"]);
+  const [there, back] = ["moved from files to zvols", "moved from zvols to files"];
+  assert.deepEqual(printed.match(/^moved .*/gm), [there, back, there, back, there]);
+});
