@@ -33,13 +33,20 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
   const guestWith = (spec = {}, metadata = {}) => ({
     metadata: { name: "web", namespace: "lab", uid: "u100", annotations: { "quorate.dev/adopt": "u100" }, ...metadata },
     spec: {
-      ...{ vmid: 100, initialNodeName: "n1", source: { importedFrom: "Proxmox VE" }, volumes: [volume] },
-      ...{ resources: { cpu: 1, memory: "1Gi" }, machine: { driver: "QEMU" }, ...spec },
+      vmid: 100,
+      initialNodeName: "n1",
+      source: { importedFrom: "Proxmox VE" },
+      volumes: [volume],
+      resources: { cpu: 1, memory: "1Gi" },
+      machine: { driver: "QEMU" },
+      ...spec,
     },
     status: { nodeName: "n1", vmid: 100 },
   });
   const parts = () => ({
-    ...{ node: "n1", namespace: "lab", storages: { of: () => lab.n1.storage } },
+    node: "n1",
+    namespace: "lab",
+    storages: { of: () => lab.n1.storage },
     drivers: {
       provision: async ({ volumes, uid }, fresh) => {
         for (const ref of volumes.filter(({ volume }) => fresh.has(volume)))
@@ -121,7 +128,10 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
     await shell(lab.n1, "head -c 16M /dev/urandom >/var/lib/file");
     let guest = guestWith({ volumes: [volume, { ...volume, name: "sata0", image: "file" }] });
     const sources = new GuestSources({
-      ...{ ...parts(), host: lab.n1.machine.host, clock: systemClock, log },
+      ...parts(),
+      host: lab.n1.machine.host,
+      clock: systemClock,
+      log,
       caches: { guests: () => [guest], continues: () => true, subscribe: () => () => {} },
       client: { applyStatus: async (_, { status }) => ({ ...guest, status: { ...guest.status, ...status } }) },
       guests: {

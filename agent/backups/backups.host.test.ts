@@ -230,8 +230,10 @@ async function startServer(host: Host, protocol: "restic" | "sftp") {
         ? { sftp: { host: "127.0.0.1", port, user: "u", path: "/repo" } }
         : { rest: { url: `http://127.0.0.1:${port}/repo` } },
     keys: {
-      ...{ RESTIC_REST_USERNAME: "u", RESTIC_REST_PASSWORD: "not-real" },
-      ...{ "ssh-privatekey": await file("user"), known_hosts: `[127.0.0.1]:${port} ${await file("server.pub")}` },
+      RESTIC_REST_USERNAME: "u",
+      RESTIC_REST_PASSWORD: "not-real",
+      "ssh-privatekey": await file("user"),
+      known_hosts: `[127.0.0.1]:${port} ${await file("server.pub")}`,
     },
     strangers: { RESTIC_REST_PASSWORD: "other", "ssh-privatekey": await file("stranger") },
     stop: () => server.kill("SIGKILL") && once(server, "close"),

@@ -6,7 +6,13 @@ import { expirable, expired } from "./expiry.ts";
 const DAY_MS = 86_400_000;
 const NOW = 100 * DAY_MS;
 const made = (name: string, days: number, more: object = {}) => ({
-  ...{ id: name, name, uid: "web", policy: "p", format: 1, isComplete: true, timeMs: NOW - days * DAY_MS },
+  id: name,
+  name,
+  uid: "web",
+  policy: "p",
+  format: 1,
+  isComplete: true,
+  timeMs: NOW - days * DAY_MS,
   ...more,
 });
 const policies = [{ metadata: { name: "p" }, spec: { retention: { last: 0 } } }];

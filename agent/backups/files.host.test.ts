@@ -37,7 +37,9 @@ describe("the backup of a file system", anyStorage, () => {
       saveFiles(restic, {
         label: { namespace: "lab", guest: "web", uid: "u100", name: `web-${saved.length}`, timeMs },
         fileSystems: [{ name: "root", path: view, sizeBytes: volume.sizeBytes }],
-        ...{ manifests: {}, folder: "/run/work/stage", isPrivileged: saved.length > 0 },
+        manifests: {},
+        folder: "/run/work/stage",
+        isPrivileged: saved.length > 0,
       }),
     );
     await storage.snapshots?.close(VOLUME, "test");

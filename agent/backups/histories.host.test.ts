@@ -159,11 +159,16 @@ class History {
         label: { namespace: "lab", guest: "web", uid: volume.guest, name, timeMs: 1.8e12 + this.#digests.size * 1000 },
         disks: [
           {
-            ...{ name: "root", path, version: to },
+            name: "root",
+            path,
+            version: to,
             changesSince: (from) => changesBetween(restic.host, node.storage, { volume, from, to }, restic.signal),
           },
         ],
-        ...{ manifests: {}, folder: "/run/stage", memory: `/run/last-${volume.vmid}`, batchBytes: 4 * MIB },
+        manifests: {},
+        folder: "/run/stage",
+        memory: `/run/last-${volume.vmid}`,
+        batchBytes: 4 * MIB,
       });
     return this.#store(node)(work, program === undefined ? {} : { program }).finally(() =>
       sets.close([volume], "backup"),

@@ -74,7 +74,12 @@ describe("fence_ipmilan", { skip }, () => {
 
   const ipmi = () =>
     agentOf("fence_ipmilan", {
-      ...{ ip: "127.0.0.1", ipport: `${port}`, lanplus: "1", cipher: "3", privlvl: "operator", power_wait: "0" },
+      ip: "127.0.0.1",
+      ipport: `${port}`,
+      lanplus: "1",
+      cipher: "3",
+      privlvl: "operator",
+      power_wait: "0",
     });
 
   test("switches a host off, and says so only then", async () => {

@@ -13,7 +13,9 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
   using host = new FakeHost();
   const done = [];
   const tank = {
-    ...{ shared: false, replication: {}, requireGuest: async () => undefined },
+    shared: false,
+    replication: {},
+    requireGuest: async () => undefined,
     inspect: async (ids) => ids.map((id) => ({ id, exists, versions: [] })),
     destroy: async () => void done.push("destroy"),
     ...storage,
@@ -34,7 +36,14 @@ async function add({ storageName = "tank", storage = {}, entry = [], holder = ""
   const [locks, memory] = [new GuestLocks(clock), new HostMemory(host, "lab")];
   using _lock = holder ? locks.tryAcquire("web1", { operation: holder }) : undefined;
   const { reason, message } = await new HotVolumes({
-    ...{ host, clock, locks, memory, storages, node: "n1", namespace: "lab", log: pino({ enabled: false }) },
+    host,
+    clock,
+    locks,
+    memory,
+    storages,
+    node: "n1",
+    namespace: "lab",
+    log: pino({ enabled: false }),
     drivers: { provision },
     caches: { guest: () => guest, record: () => undefined, jobs: () => [job], cluster },
   }).change("web1", { attached: ["root"], add: ["data"], remove: [] });
@@ -64,7 +73,12 @@ function running(host, entry = {}) {
   const memory = new HostMemory(host, "lab");
   const state = { guest: undefined, cluster: {} };
   const volumes = new HotVolumes({
-    ...{ host, clock, memory, locks: new GuestLocks(clock), node: "n1", namespace: "lab" },
+    host,
+    clock,
+    memory,
+    locks: new GuestLocks(clock),
+    node: "n1",
+    namespace: "lab",
     storages: { of: () => undefined },
     drivers: { hotPlug: () => ({ detach: async (_, volume) => detached.push(volume) }) },
     caches: { guest: () => state.guest, record: () => undefined, cluster: () => state.cluster },

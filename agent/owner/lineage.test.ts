@@ -16,7 +16,12 @@ function owner(host: FakeHost, lastNodeName: string, states = async () => [{ sta
   } as Guest;
   const runs: boolean[] = [];
   const options = {
-    ...{ host, clock: systemClock, log: pino({ level: "silent" }), node: "n2", namespace: "lab", drivers: { states } },
+    host,
+    clock: systemClock,
+    log: pino({ level: "silent" }),
+    node: "n2",
+    namespace: "lab",
+    drivers: { states },
     guest: () => guest,
     holds: async (_: Guest, changes: boolean) => runs.push(changes),
   };

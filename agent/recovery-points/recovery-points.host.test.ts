@@ -86,7 +86,12 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     storage = openStorage(machine.host, { name: "tank", type: "Btrfs", path: "/run/tank" });
     ({ path: disk } = await storage.ensureVolume(root, { sizeBytes: 2 ** 21, guest: guests[0]?.metadata.uid ?? "" }));
     points = new RecoveryPoints({
-      ...{ node: "n1", namespace, clock, host: machine.host, log: pino({ level: "warn" }), news: () => "" },
+      node: "n1",
+      namespace,
+      clock,
+      host: machine.host,
+      log: pino({ level: "warn" }),
+      news: () => "",
       client: await agentClient(controlPlane, namespace, "n1"),
       events: { event: (happening) => void told.push(happening.reason) },
       caches: {

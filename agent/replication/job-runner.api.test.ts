@@ -154,7 +154,9 @@ describe("the status of a job on a real API server", { skip }, () => {
       {
         metadata: { name, namespace },
         status: {
-          ...{ jobId: "100-0", sourceNodeName: "n2", targetNodeName: "n1" },
+          jobId: "100-0",
+          sourceNodeName: "n2",
+          targetNodeName: "n1",
           conditions: [
             {
               type: "CopiesUnwanted",

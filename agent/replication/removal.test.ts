@@ -18,7 +18,12 @@ async function replicated(nodes: ToyNodes) {
   };
   const remove = (target = parts.target, run = async () => assert.fail("no run is needed")) =>
     removeCopies({
-      ...{ job, source: "n1", targets: ["n2"], nodes: ["n1", "n2"], mayHave: [], volumes: [root] },
+      job,
+      source: "n1",
+      targets: ["n2"],
+      nodes: ["n1", "n2"],
+      mayHave: [],
+      volumes: [root],
       storage: parts.storage,
       client: async () => target,
       send: run,

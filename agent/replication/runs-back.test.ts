@@ -23,14 +23,21 @@ function leftBehind() {
     },
   };
   const runs = new RunsBack({
-    ...{ clock: systemClock, log: { warn: assert.fail }, storages: { of: () => driver }, onRemoved() {} },
+    clock: systemClock,
+    log: { warn: assert.fail },
+    storages: { of: () => driver },
+    onRemoved() {},
     host: { writeFileAtomic: async () => {}, removeFile: async () => {} },
     guest: () => ({ status: { run: { number: world.run }, reservedRun: world.reservedRun } }),
     report: async () => {},
     pinned: async () => world.pinned,
   });
   runs.expect(100, {
-    ...{ guest: "web1", target: "n2", run: 7, replicated: ["root", "data"], left: async () => {} },
+    guest: "web1",
+    target: "n2",
+    run: 7,
+    replicated: ["root", "data"],
+    left: async () => {},
     volumes: ["root", "data"].map((volume) => ({ vmid: 100, volume, storage: "tank" })),
     versions: { root: "moved", data: "moved" },
   });

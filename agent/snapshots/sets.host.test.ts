@@ -150,8 +150,11 @@ describe("the sets of a user", anyStorage, () => {
       [lab.n2, { recoveryPointName: "kept" }, set(2).sums[branch.volume.volume === "root" ? 0 : 1]],
     ] as const) {
       const parts = {
-        ...{ node: node.name, host: node.machine.host, sets: setsOn(node) },
-        ...{ client: { get: async () => object }, storages: { of: () => node.storage } },
+        node: node.name,
+        host: node.machine.host,
+        sets: setsOn(node),
+        client: { get: async () => object },
+        storages: { of: () => node.storage },
       };
       const ref = { ...volumeRef("restored", 300), sizeBytes: 8 * MIB };
       const order = { guest: { metadata: { uid: "u300" } }, ref, source, signal, check: () => {} };

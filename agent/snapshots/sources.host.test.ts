@@ -208,7 +208,8 @@ describe("disks from a backup", { skip: btrfsMissing() }, () => {
 
     it("are created again, or taken from the copy, if the guest has moved before its hot-plug", async () => {
       const status = {
-        ...{ lastNodeName: "n1", volumes: [root, { name: "old", unused: true }] },
+        lastNodeName: "n1",
+        volumes: [root, { name: "old", unused: true }],
         volumeSources: [{ name: "old", state: "Filled", nodeName: "n2" }],
       };
       const [tank, copy] = [site.parts.storages.of("tank"), { vmid: 307, volume: "old" }];

@@ -48,7 +48,10 @@ function played() {
     writeFileSync(host.path(path), text);
   };
   return {
-    ...{ host, history, warnings, write },
+    host,
+    history,
+    warnings,
+    write,
     io: (pid, read, written) =>
       write(`/proc/${pid}/io`, `rchar: 9\nread_bytes: ${read}\nwrite_bytes: ${written}\ncancelled_write_bytes: 7\n`),
     net: (cards) =>

@@ -409,7 +409,9 @@ it("tells the keeper when a quorum override ends, and takes that back only when 
     clock: { elapsedMs: () => 0, wallMs: () => 20_000 },
     caches: { cluster: () => ({ metadata: { generation: 2 }, spec, status }) },
     corosync: { status: { running } },
-    ...{ log, goesDown: () => false, onChange: () => {} },
+    log,
+    goesDown: () => false,
+    onChange: () => {},
   } as unknown as KeeperCareOptions);
   await care.keep();
   await care.keep();

@@ -36,10 +36,14 @@ const allowed = {
 const eth0 = { name: "eth0", bridge: "br0", address: "192.0.2.10/24", gateway: "192.0.2.1" };
 const ct = {
   ...containerProcess({ namespace: `test${process.pid}`, name: "ct" }),
-  ...{ vmid: 100, cpus: 1, memoryBytes: 2 ** 27 },
+  vmid: 100,
+  cpus: 1,
+  memoryBytes: 2 ** 27,
   volumes: ["root", "data"].map((volume) => ({ storage: "pool", vmid: 100, volume, sizeBytes: 2 ** 26 })),
   spec: {
-    ...{ hostname: "dns1.example.org", nameservers: ["192.0.2.53"], sshKeys: ["ssh-ed25519 AAAA jürgen"] },
+    hostname: "dns1.example.org",
+    nameservers: ["192.0.2.53"],
+    sshKeys: ["ssh-ed25519 AAAA jürgen"],
     networks: [eth0],
     mountPaths: { data: "/srv/data" },
     hostFolders: [{ name: "films", hostPath: "/run/films", mountPath: "/srv/data/films", readOnly: true }],

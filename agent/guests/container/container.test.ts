@@ -23,7 +23,11 @@ import { containerProcess } from "./shape.ts";
 const eth0 = { name: "eth0", bridge: "br0" };
 const withSpec = (spec) => ({
   ...containerProcess({ namespace: "lab", name: "ct" }),
-  ...{ vmid: 100, cpus: 1, memoryBytes: 2 ** 27, volumes: [{ volume: "root" }], spec },
+  vmid: 100,
+  cpus: 1,
+  memoryBytes: 2 ** 27,
+  volumes: [{ volume: "root" }],
+  spec,
 });
 
 function rootWith(t, files) {

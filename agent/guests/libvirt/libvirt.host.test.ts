@@ -60,7 +60,11 @@ async function startHost() {
   const virtlogd = daemon("virtlogd");
   let libvirtd: ReturnType<typeof daemon>;
   const node = {
-    ...{ host, sh, storage, support, guests },
+    host,
+    sh,
+    storage,
+    support,
+    guests,
     virsh: (line: string) => sh(`virsh -q -c qemu:///system ${line}`),
     async startLibvirtd() {
       libvirtd = daemon("libvirtd");

@@ -28,7 +28,12 @@ function boot(guests: Record<string, Played>, at: (second: number) => Partial<Lr
       return { ...same, state, command: { uid: id }, running: running.has(id) };
     };
     const view: LrmView = {
-      ...{ node: "n1", quorate: true, storeReadable: true, disarmed: false, maintenance: false, sameRound: false },
+      node: "n1",
+      quorate: true,
+      storeReadable: true,
+      disarmed: false,
+      maintenance: false,
+      sameRound: false,
       lease: { holder: "self", epoch: 3, taken: false },
       watchdog: { armed: here.some(([, { ha }]) => ha), expiring: false },
       guests: Object.fromEntries(

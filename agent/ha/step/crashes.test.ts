@@ -11,13 +11,28 @@ function agent(): (guest: Partial<LrmGuestView>, view?: Partial<LrmView>) => str
   let state: LrmState = { ...initialLrmState({ web: { uid: "u1", outcome: "Ok" } }), mode: "Active", epoch: 3 };
   return (guest, change) => {
     const web: LrmGuestView = {
-      ...{ state: "Started", node: "n1", owner: "n1", command: { uid: "u1" } },
-      ...{ maxRestarts: 1, running: false, canMoveLive: false, ...guest },
+      state: "Started",
+      node: "n1",
+      owner: "n1",
+      command: { uid: "u1" },
+      maxRestarts: 1,
+      running: false,
+      canMoveLive: false,
+      ...guest,
     };
     const view: LrmView = {
-      ...{ node: "n1", quorate: true, storeReadable: true, lease: { holder: "self", epoch: 3 } },
-      ...{ watchdog: { armed: true, expiring: false }, guests: { web }, strays: [], work: {} },
-      ...{ disarmed: false, maintenance: false, sameRound: false, ...change },
+      node: "n1",
+      quorate: true,
+      storeReadable: true,
+      lease: { holder: "self", epoch: 3 },
+      watchdog: { armed: true, expiring: false },
+      guests: { web },
+      strays: [],
+      work: {},
+      disarmed: false,
+      maintenance: false,
+      sameRound: false,
+      ...change,
     };
     const result = lrmStep(state, view, 0, DEFAULT_LRM_PARAMETERS);
     state = result.state;

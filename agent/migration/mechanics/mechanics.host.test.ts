@@ -114,8 +114,16 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
   const allowed = async () => ({ allowed: true });
   let channels;
   const server = await startTransferServer({
-    ...{ host, storage, identity, log, listen: { address: "127.0.0.1", port: 0 }, channels: () => channels },
-    ...{ isMember: () => true, vmidOf: () => guest().status.vmid, mayList: allowed, mayReceive: allowed },
+    host,
+    storage,
+    identity,
+    log,
+    listen: { address: "127.0.0.1", port: 0 },
+    channels: () => channels,
+    isMember: () => true,
+    vmidOf: () => guest().status.vmid,
+    mayList: allowed,
+    mayReceive: allowed,
   });
   const clientFor = (_, to, { type } = {}) =>
     new TransferClient({
@@ -144,12 +152,10 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     return result;
   };
   const replication = {
-    ...{
-      clientFor,
-      abortReceives: server.abortReceives,
-      arrivedLive() {},
-      beforeRunBack: () => false,
-    },
+    clientFor,
+    abortReceives: server.abortReceives,
+    arrivedLive() {},
+    beforeRunBack: () => false,
     sendRunning: async (_, to, signal, how) => {
       self.runs = [...(self.runs ?? []), await run(to, how, signal)];
     },
@@ -190,7 +196,10 @@ async function agentOn(machine, { node, nodes, cluster, guest, identity }) {
     inventory,
   };
   const self = {
-    ...{ ...parts, storage, run, port: server.port },
+    ...parts,
+    storage,
+    run,
+    port: server.port,
     mechanics: new HostMechanics(parts),
     /** As after a restart of the agent. */
     laterMechanics: () => new HostMechanics(parts),

@@ -13,7 +13,10 @@ const log = Object.assign(processLog("test"), { level: "silent" });
 /** An agent that answers with the name of the asking peer, and echoes the first message of a sender. */
 async function agent(t: TestContext, node: string) {
   const links = new Links({
-    ...{ clock, log, port: 0, onChange: () => {} },
+    clock,
+    log,
+    port: 0,
+    onChange: () => {},
     answer: async ({ peer }) => peer,
     receive: async ({ connection }) => connection.send(messageIn(await connection.reader.next(60_000))),
   });

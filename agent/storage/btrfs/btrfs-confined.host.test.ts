@@ -61,8 +61,13 @@ describe("the stream of a file system", { skip: btrfsMissing() }, () => {
     await receive(() => [link]);
     const clone = (uuid: Buffer) =>
       command(CLONE, {
-        ...{ [PATH]: "loot", [FILE_OFFSET]: 0, [CLONE_LEN]: 4096 },
-        ...{ [CLONE_UUID]: uuid, [CLONE_CTRANSID]: 1, [CLONE_PATH]: "link", [CLONE_OFFSET]: 0 },
+        [PATH]: "loot",
+        [FILE_OFFSET]: 0,
+        [CLONE_LEN]: 4096,
+        [CLONE_UUID]: uuid,
+        [CLONE_CTRANSID]: 1,
+        [CLONE_PATH]: "link",
+        [CLONE_OFFSET]: 0,
       });
     const file = command(MKFILE, { [PATH]: "loot", [INO]: 258 });
     await assert.rejects(
