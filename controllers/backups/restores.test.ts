@@ -7,7 +7,12 @@ function restored(guestName: string, { source, annotations, guestMirrors = [] } 
   const spec = { machine: { driver: "Libvirt" }, source };
   const definition = JSON.stringify({ metadata: { name: "web1", annotations }, spec });
   const world = {
-    ...{ namespace: "lab", guests: [], inventories: [], clusters: [], alive: ["n1"], wallMs: 0 },
+    namespace: "lab",
+    guests: [],
+    inventories: [],
+    clusters: [],
+    alive: ["n1"],
+    wallMs: 0,
     guestMirrors,
     backupStores: [{ metadata: { name: "vault" }, spec: {} }],
     backups: [{ metadata: { name: "b" }, spec: { storeName: "vault", guestName: "web1" }, status: { id: "0123abcd" } }],

@@ -57,7 +57,10 @@ describe("a machine that other software has run", () => {
     const ranHere = [on("n1", { name: "web", vmid: 100, uids: ["old"], running: false })];
     assert.equal(adoptGuest(guestWith(), ranHere, [on("n1", disk())]), undefined, "it was given back");
     assert.deepEqual(adoptGuest(guestWith(), ranHere, [on("n1", disk({ uid: "old" })), on("n2", disk())]), {
-      ...{ guest: "web", node: "n1", vmid: 100, uids: ["old"] },
+      guest: "web",
+      node: "n1",
+      vmid: 100,
+      uids: ["old"],
     });
   });
 

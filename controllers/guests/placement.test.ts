@@ -36,7 +36,11 @@ function place(subject: Guest, around: { [Kind in keyof Neighbourhood]?: unknown
     resources: [],
     groups: [],
     rules: [],
-    ...{ jobs: [], inventories: [], leases: [], migrations: [], wallMs: 0 },
+    jobs: [],
+    inventories: [],
+    leases: [],
+    migrations: [],
+    wallMs: 0,
     ...around,
   };
   const answer = new Places({ ...all, guests: [...all.guests, subject] } as Neighbourhood).choose(subject);

@@ -87,7 +87,8 @@ describe("a guest on a failed storage", () => {
   const time = (minute) => new Date(at(minute)).toISOString();
   const oldest = (states, ready = { status: "True", lastTransitionTime: time(10) }) => {
     const storages = states.map((state, i) => ({
-      ...{ name: `s${i}`, state },
+      name: `s${i}`,
+      state,
       ...(state !== "Available" && { failureTime: time(50) }),
     }));
     const guest = {
