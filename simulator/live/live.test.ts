@@ -18,7 +18,10 @@ function play(steps, { until, guest = {}, setup = {}, defect = undefined, settle
   const machine = { node: "node1", want: "started", machine: true, volumes: 2, jobs: { node3: { schedule: "daily" } } };
   return (defect === undefined ? simulate : untilViolation)(
     parseScenario({
-      ...{ name: "live", timings: "quorate", cluster: { transfer_network: true }, defect },
+      name: "live",
+      timings: "quorate",
+      cluster: { transfer_network: true },
+      defect,
       setup: {
         nodes: { node1: node, node2: node, node3: node },
         services: { [service]: { ...machine, ...guest } },
@@ -26,7 +29,8 @@ function play(steps, { until, guest = {}, setup = {}, defect = undefined, settle
       },
       steps: Object.values(steps).map((ops) => [ops].flat()),
       step_times: Object.keys(steps).map(Number),
-      ...{ end_time: until, ...(settles && { settled_at: until }) },
+      end_time: until,
+      ...(settles && { settled_at: until }),
     }),
   );
 }

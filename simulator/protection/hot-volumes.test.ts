@@ -20,7 +20,10 @@ async function play(steps, end, targets = ["node2"], job = {}) {
   const ordered = Object.entries(steps).sort(([a], [b]) => a - b);
   const events = await simulate(
     parseScenario({
-      ...{ timings: "quorate", cluster: { protection: true }, settled_at: end - 1, end_time: end },
+      timings: "quorate",
+      cluster: { protection: true },
+      settled_at: end - 1,
+      end_time: end,
       setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },
       steps: [...ordered.map(([, ops]) => [ops].flat()), [{ op: "delay" }]],
       step_times: [...ordered.map(([time]) => Number(time)), end - 1],
@@ -67,8 +70,11 @@ test("a copy of a volume that a failover has recreated is replaced", async () =>
 });
 
 const removed = {
-  ...{ 10: add, 24: op("snapshot.take"), 30: op("job.run", { target: "node2" }) },
-  ...{ 36: op("volume.remove"), 60: op("job.run", { target: "node2" }) },
+  10: add,
+  24: op("snapshot.take"),
+  30: op("job.run", { target: "node2" }),
+  36: op("volume.remove"),
+  60: op("job.run", { target: "node2" }),
 };
 const addAgain = op("volume.add", { name: "disk-1" });
 

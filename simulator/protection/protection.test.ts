@@ -21,8 +21,11 @@ const HISTORIES = {
       25: power("node1", false),
       26: want("started"),
     },
-    ...{ end: 65, ends: ["snapshot Available", "snapshot-restore Succeeded"], starts: ["m101 node2"] },
-    ...{ defect: "restores-one-volume", by: "status.restore-false" },
+    end: 65,
+    ends: ["snapshot Available", "snapshot-restore Succeeded"],
+    starts: ["m101 node2"],
+    defect: "restores-one-volume",
+    by: "status.restore-false",
   },
   "a backup is restored as a new guest and in place, also over a volume that was added since": {
     steps: {
@@ -34,7 +37,8 @@ const HISTORIES = {
       44: want("started"),
     },
     ends: ["backup Completed", "backup-restore Completed", "backup-restore Completed"],
-    ...{ end: 50, starts: ["m101 node1", "m101 node1"] },
+    end: 50,
+    starts: ["m101 node1", "m101 node1"],
   },
   "a clone and a drill run beside their guest, and nothing of them or of the deleted snapshot is left": {
     steps: {
@@ -44,7 +48,10 @@ const HISTORIES = {
       25: op("snapshot.delete"),
     },
     ends: ["snapshot Available", "clone Filled", "drill Passed", "snapshot Destroyed"],
-    ...{ end: 45, starts: ["m200 node1"], defect: "drill-keeps-disks", by: "leak" },
+    end: 45,
+    starts: ["m200 node1"],
+    defect: "drill-keeps-disks",
+    by: "leak",
   },
   "a snapshot that is deleted while a copy is away does not return when the guest fails over there": {
     steps: {
@@ -54,7 +61,10 @@ const HISTORIES = {
       40: { op: "agent.ensure", node: "node2" },
       75: power("node1", false),
     },
-    ...{ long: true, end: 125, ends: ["snapshot Available", "snapshot Destroyed"], starts: ["m101 node2"] },
+    long: true,
+    end: 125,
+    ends: ["snapshot Available", "snapshot Destroyed"],
+    starts: ["m101 node2"],
   },
   "a backup continues after an orderly reboot of its node, and is listed once": {
     steps: {
@@ -62,7 +72,10 @@ const HISTORIES = {
       8: op("backup.take"),
       12: { op: "node.reboot", node: "node1" },
     },
-    ...{ long: true, end: 80, ends: ["backup Completed"], starts: ["m101 node1"] },
+    long: true,
+    end: 80,
+    ends: ["backup Completed"],
+    starts: ["m101 node1"],
   },
   "a backup leaves nothing open of a volume that was removed while its node was off": {
     steps: {
@@ -72,7 +85,10 @@ const HISTORIES = {
       13: op("volume.remove"),
       50: power("node1", true),
     },
-    ...{ long: true, end: 140, ends: ["backup NodeLost"], starts: ["m101 node2"] },
+    long: true,
+    end: 140,
+    ends: ["backup NodeLost"],
+    starts: ["m101 node2"],
   },
   "a backup waits out an outage of its store, and one that begins during the outage fails": {
     steps: {
@@ -84,22 +100,42 @@ const HISTORIES = {
       50: { op: "store.reach", up: true },
     },
     ends: ["backup Completed", "backup Completed", "backup StoreUnreachable"],
-    ...{ long: true, end: 60, starts: [], defect: "backup-reuses-pieces", by: "status.backup-false" },
+    long: true,
+    end: 60,
+    starts: [],
+    defect: "backup-reuses-pieces",
+    by: "status.backup-false",
   },
   "a guest that powers off is started again, and fails over without its removed volume": {
     steps: { 8: op("guest.shutdown"), 14: op("volume.remove"), 30: power("node1", false) },
-    ...{ long: true, end: 70, ends: [], starts: ["m101 node1", "m101 node2"] },
+    long: true,
+    end: 70,
+    ends: [],
+    starts: ["m101 node1", "m101 node2"],
   },
   "a guest that hangs is killed and started again": {
-    ...{ long: true, steps: { 8: op("guest.hang") }, end: 220, ends: [], starts: ["m101 node1"] },
+    long: true,
+    steps: { 8: op("guest.hang") },
+    end: 220,
+    ends: [],
+    starts: ["m101 node1"],
   },
   "a snapshot that is deleted and applied again is taken again": {
     steps: { 8: op("snapshot.take"), 12: op("operation.delete", { kind: "snapshot", seconds: 15 }) },
-    ...{ long: true, end: 35, ends: ["snapshot Available", "snapshot Destroyed", "snapshot Available"], starts: [] },
+    long: true,
+    end: 35,
+    ends: ["snapshot Available", "snapshot Destroyed", "snapshot Available"],
+    starts: [],
   },
   "a guest is not Fresh when its copy is older than its limit": {
     guest: { max_data_age: 10, jobs: { node2: { schedule: "daily" } } },
-    ...{ long: true, steps: {}, end: 220, ends: [], starts: [], defect: "copy-seems-fresh", by: "status.not-fresh" },
+    long: true,
+    steps: {},
+    end: 220,
+    ends: [],
+    starts: [],
+    defect: "copy-seems-fresh",
+    by: "status.not-fresh",
   },
 };
 
@@ -107,7 +143,11 @@ function scenarioOf({ steps, end, guest }, defect?) {
   const node = { power: true, network: true };
   const machine = { node: "node1", machine: true, volumes: 2, jobs: { node2: { interval: 10 } }, ...guest };
   return parseScenario({
-    ...{ timings: "quorate", cluster: { protection: true }, defect, settled_at: end - 1, end_time: end },
+    timings: "quorate",
+    cluster: { protection: true },
+    defect,
+    settled_at: end - 1,
+    end_time: end,
     setup: { nodes: { node1: node, node2: node, node3: node }, services: { [service]: machine } },
     // The last step keeps the world from ending as soon as it is healthy.
     steps: [...Object.values(steps).map((ops) => [ops].flat()), [{ op: "delay" }]],
