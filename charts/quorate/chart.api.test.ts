@@ -346,7 +346,9 @@ describe("the chart with helm", { skip }, () => {
     const labels = { app: "csi" };
     const spec = { hostNetwork: true, containers: [{ name: "csi", image: "csi", ports: [{ containerPort: 9808 }] }] };
     const other = {
-      ...{ apiVersion: "apps/v1", kind: "DaemonSet", metadata: { name: "csi", namespace: "default" } },
+      apiVersion: "apps/v1",
+      kind: "DaemonSet",
+      metadata: { name: "csi", namespace: "default" },
       spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
     };
     await controlPlane.kubectl(["apply", "-f", "-"], { input: JSON.stringify(other) });

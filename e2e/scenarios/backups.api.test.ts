@@ -109,12 +109,24 @@ describe("backups through the API", { skip: whyNoControlPlane() ?? btrfsMissing(
     const guests = new WatchCache({ client, type: GUESTS, namespace, name: "guests", clock, log });
     await guests.start();
     const caches = {
-      ...{ cluster: () => cluster, continues: () => true, jobs: () => [], nodes: () => [], resource: () => undefined },
-      ...{ guests: () => guests.list(), guest: (name: string) => guests.get(`${namespace}/${name}`) },
+      cluster: () => cluster,
+      continues: () => true,
+      jobs: () => [],
+      nodes: () => [],
+      resource: () => undefined,
+      guests: () => guests.list(),
+      guest: (name: string) => guests.get(`${namespace}/${name}`),
       subscribe: (onChange: () => void) => guests.subscribe(onChange),
     };
     const parts = {
-      ...{ node, namespace, host, client, clock, log, caches, sendLast: async () => {} },
+      node,
+      namespace,
+      host,
+      client,
+      clock,
+      log,
+      caches,
+      sendLast: async () => {},
       locks,
       storages: new Storages({ host, node, cluster: () => cluster }),
       drivers: { quiesce: async () => async () => {} },

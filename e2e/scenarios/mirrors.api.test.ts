@@ -114,7 +114,9 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
   };
   const createGuest = (site: PlayedSite, name: string, size = "16Mi") =>
     site.create(GUESTS, name, {
-      ...{ runStrategy: "Always", resources: { cpu: 1, memory: "96Mi" }, machine: { driver: "QEMU" } },
+      runStrategy: "Always",
+      resources: { cpu: 1, memory: "96Mi" },
+      machine: { driver: "QEMU" },
       volumes: VOLUMES.map((volume) => ({ name: volume, storageName: site === east ? "tank" : "vault", size })),
     });
   const accept = (from: string, to: string) => ({
