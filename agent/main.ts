@@ -144,7 +144,7 @@ class AgentProcess {
     };
     void client.followServers(memory, stop);
     const signIn = new SignInWatch(systemClock, log);
-    const signInTimer = setInterval(() => signIn.look(client.clientCertificate), SIGN_IN_EVERY_MS);
+    const signInTimer = setInterval(() => signIn.check(client.clientCertificate), SIGN_IN_EVERY_MS);
     const mine = new WatchCache({
       client,
       type: CLUSTER_NODES,

@@ -30,7 +30,7 @@ export class NodeAgent {
   readonly #parts: NodeParts;
   #lrm: NodeLrm | undefined;
   #aliveAt: number;
-  #guestsLookedAt = Number.NEGATIVE_INFINITY;
+  #guestsObservedAt = Number.NEGATIVE_INFINITY;
 
   /** @param makeParts for a host whose guests are others than this version runs */
   constructor(options: NodeAgentOptions, makeParts: (options: PartsOptions) => NodeParts = nodeParts) {
@@ -46,7 +46,7 @@ export class NodeAgent {
         this.#lrm.poke();
         this.#parts.locks.refresh();
         this.#parts.moves?.poke();
-        this.#parts.fencing.look();
+        this.#parts.fencing.reconcile();
       },
       announce: () => this.#announceWatchdog(),
       renewedAt: () => this.#lrm?.renewedAt,
@@ -103,7 +103,7 @@ export class NodeAgent {
     await caches.start();
     corosync.start();
     const loops = this.#startLoops(bootId, withdrawn, signal);
-    await this.#firstLook(signal);
+    await this.#observeFirst(signal);
     const lrm = this.#makeLrm(bootId);
     this.#lrm = lrm;
     await Promise.all([...loops, lrm.run(signal)]);
@@ -134,36 +134,36 @@ export class NodeAgent {
       this.#parts.consoles?.run(signal) ?? Promise.resolve(),
       this.#parts.snapshots?.run(signal) ?? Promise.resolve(),
       this.#parts.mirrors?.run(signal, () => corosync.quorate()) ?? Promise.resolve(),
-      every(SLEEP_MS, "sleep", () => sleep.look()),
+      every(SLEEP_MS, "sleep", () => sleep.check()),
       every(TICK_MS, "shutdown", async () => {
-        await shutdown.look(this.#lrm?.ended === true);
+        await shutdown.reconcile(this.#lrm?.ended === true);
         if (shutdown.withdrawn) withdrawn.abort();
       }),
       every(TICK_MS, "shutdown-unit", async () => {
         await shutdown.keepUnit(keeper.program);
         // Before the LRM begins, it is not known which guests run here.
-        if (this.#lrm !== undefined && !shutdown.requested) await reboots.look();
+        if (this.#lrm !== undefined && !shutdown.requested) await reboots.reconcile();
       }),
       every(TICK_MS, "membership", async () => shutdown.requested || membership.follow()),
       every(TICK_MS, "qdevice", async () => shutdown.requested || qdevice.follow()),
-      every(PRECHECKS_MS, "prechecks", () => prechecks.look()),
+      every(PRECHECKS_MS, "prechecks", () => prechecks.reconcile()),
       every(TICK_MS, "keeper", () => keeper.keep()),
       every(TICK_MS, "caches", async () => caches.catchUp()),
-      every(TICK_MS, "fencing", async () => fencing.look()),
-      every(TICK_MS, "guests", () => this.#lookAtGuests()),
+      every(TICK_MS, "fencing", async () => fencing.reconcile()),
+      every(TICK_MS, "guests", () => this.#observeGuests()),
       every(RESUME_MS, "paused-guests", () => resumeHeldGuests(this.#parts.drivers, this.#log)),
       every(LOAD_MS, "upkeep", () => drivers.upkeep()),
       every(TICK_MS, "health", async () => caches.continues() && health.check(guests.settledHere())),
-      every(STATUS_MS, "media", () => media.look(this.#parts, signal)),
-      every(LOAD_MS, "machines", () => machines.look()),
+      every(STATUS_MS, "media", () => media.reconcile(this.#parts, signal)),
+      every(LOAD_MS, "machines", () => machines.observe()),
       every(STATUS_MS, "hardware", async () => caches.continues() && owner.keepHardware(caches.guests())),
       every(LOAD_MS, "load", () => this.#measureLoad()),
       every(STATUS_MS, "status", () => report.write(bootId)),
       every(TICK_MS, "replication", async () => corosync.quorate() && replication.tick(signal)),
       every(TICK_MS, "volume-moves", () => this.#parts.volumeMoves.tick(corosync.quorate(), signal)),
-      every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.look(signal)),
+      every(TICK_MS, "recovery-points", async () => corosync.quorate() && recoveryPoints.reconcile(signal)),
       every(TICK_MS, "locks", async () => caches.continues() && lockStatus.report()),
-      every(TICK_MS, "inventory", () => this.#parts.inventory.look()),
+      every(TICK_MS, "inventory", () => this.#parts.inventory.reconcile()),
       every(TICK_MS, "lineage", async () => {
         const isStopped = (name: string) => caches.record(name)?.state === "Stopped";
         if (caches.continues() && caches.readable) await owner.keepLineage(caches.guests(), isStopped);
@@ -185,7 +185,7 @@ export class NodeAgent {
       owner,
       guests,
       moves: this.#parts.moves,
-      look: () => {
+      observe: () => {
         this.#aliveAt = clock.elapsedMs();
         return surroundings({ ...this.#parts, node });
       },
@@ -207,10 +207,10 @@ export class NodeAgent {
   }
 
   /** The LRM begins when it is known which guests run on the host. */
-  async #firstLook(signal: AbortSignal): Promise<void> {
+  async #observeFirst(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        await this.#parts.guests.look();
+        await this.#parts.guests.observe();
         return;
       } catch (error) {
         this.#log.error(
@@ -230,12 +230,12 @@ export class NodeAgent {
     void history?.record(reading, running);
   }
 
-  async #lookAtGuests(): Promise<void> {
+  async #observeGuests(): Promise<void> {
     const now = this.#options.clock.elapsedMs();
     const isBound = this.#parts.caches.guests().some(({ status }) => status?.nodeName === this.#options.node);
-    if (!isBound && this.#parts.guests.here().length === 0 && now - this.#guestsLookedAt < EMPTY_MS) return;
-    this.#guestsLookedAt = now;
-    await this.#parts.guests.look();
+    if (!isBound && this.#parts.guests.here().length === 0 && now - this.#guestsObservedAt < EMPTY_MS) return;
+    this.#guestsObservedAt = now;
+    await this.#parts.guests.observe();
     await this.#parts.guests.report();
     if (!this.#parts.caches.continues()) return;
     await this.#parts.owner.recognise(this.#parts.caches.guests(), this.#parts.guests.here());

@@ -5,7 +5,7 @@ import { NodeBackups } from "./backups/index.ts";
 import { NodeCaches } from "./caches.ts";
 import { Seeds } from "./cloud-init/index.ts";
 import { type ConsoleSessions, nodeConsoles } from "./console/index.ts";
-import { CorosyncSight } from "./corosync/index.ts";
+import { CorosyncObserver } from "./corosync/index.ts";
 import { watchDrills } from "./drills/index.ts";
 import { Fencing } from "./fencing/index.ts";
 import {
@@ -37,11 +37,11 @@ import { NodeReplication, type NodeReplicationOptions, SourceTurns } from "./rep
 import { GuestLocks, TransferSlots } from "./runtime/index.ts";
 import { ShutdownWatch } from "./shutdown/index.ts";
 import { ConsistentSets, nodeSnapshots } from "./snapshots/index.ts";
-import { FoundHere, hostAddresses, NodeNews, NodeReport, ResetWatch } from "./status/index.ts";
+import { FoundHere, hostAddresses, NodeEvents, NodeReport, ResetWatch } from "./status/index.ts";
 import { type OpenStorage, Storages } from "./storage/index.ts";
 import { NodeHistory } from "./usage/index.ts";
 import { type DiskCopier, HostCopier, MoveReports, VolumeMoves } from "./volume-moves/index.ts";
-import { KeeperCare, programOnHost } from "./watchdog/index.ts";
+import { KeeperSupervisor, programOnHost } from "./watchdog/index.ts";
 
 /** Functions of the LRM that the parts need. The LRM begins after them. */
 export interface PartsOptions extends NodeAgentOptions {
@@ -63,8 +63,8 @@ export interface GuestParts {
   readonly locks: GuestLocks;
   readonly storages: Storages;
   readonly drivers: Pick<Guests, "close" | "confinement" | "containers" | "remaining" | "resumeForgotten" | "upkeep">;
-  readonly machines: Pick<MachineSupport, "look" | "offer">;
-  readonly media: Pick<GuestMedia, "close" | "look">;
+  readonly machines: Pick<MachineSupport, "observe" | "offer">;
+  readonly media: Pick<GuestMedia, "close" | "reconcile">;
   readonly health: Pick<GuestHealth, "check">;
   readonly consoles?: Pick<ConsoleSessions, "run">;
   readonly snapshots?: { run(signal: AbortSignal): Promise<void> };
@@ -76,9 +76,9 @@ export interface GuestParts {
   readonly owner: GuestOwner;
   readonly moves?: LiveMoves | undefined;
   readonly volumeMoves: Pick<VolumeMoves, "begin" | "idle" | "tick">;
-  readonly inventory: Pick<Inventory, "close" | "look" | "storages">;
-  readonly recoveryPoints: Pick<RecoveryPoints, "close" | "look">;
-  readonly sleep: Pick<SleepWatch, "look">;
+  readonly inventory: Pick<Inventory, "close" | "reconcile" | "storages">;
+  readonly recoveryPoints: Pick<RecoveryPoints, "close" | "reconcile">;
+  readonly sleep: Pick<SleepWatch, "check">;
 }
 
 /**
@@ -98,10 +98,10 @@ function hostParts({ announce, onChange, ...options }: PartsOptions) {
   const events = new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log });
   const reset = new ResetWatch(host);
   const caches = new NodeCaches(options, onChange);
-  const corosync = new CorosyncSight({ host, clock, log, onChange });
+  const corosync = new CorosyncObserver({ host, clock, log, onChange });
   const shutdown = new ShutdownWatch({ host, clock, log, onRequest: onChange });
   const goesDown = () => shutdown.requested;
-  const keeper = new KeeperCare({ host, clock, log, release, caches, corosync, goesDown, onChange, announce });
+  const keeper = new KeeperSupervisor({ host, clock, log, release, caches, corosync, goesDown, onChange, announce });
   const qdevice = new QDevice({
     host,
     client,
@@ -201,7 +201,7 @@ function observedParts(options: PartsOptions & Replaced, parts: HostParts) {
     onFault: (regarding, { reason, message: note }) =>
       events.event({ regarding, type: "Warning", reason, action: "Watch", note }),
   });
-  machineEvents.on("change", () => void guests.look().catch(() => {}));
+  machineEvents.on("change", () => void guests.observe().catch(() => {}));
   const history = new NodeHistory(options);
   const consoles = nodeConsoles(options, { ...made, caches, history, inventory });
   return { ...made, consoles, history, load, memory, health, guests, inventory, marks, moveReports };
@@ -365,7 +365,7 @@ function reportParts(
   const { client, clock, host, log, mode, node, namespace, release } = options;
   const { caches, corosync, keeper, qdevice, events, reset } = parts;
   const { membership, keyReport } = membershipParts(options, parts, guests);
-  const news = new NodeNews({ events, reset, self: () => caches.self() });
+  const news = new NodeEvents({ events, reset, self: () => caches.self() });
   const found = new FoundHere({
     namespace,
     host,
@@ -387,7 +387,7 @@ function reportParts(
     corosync,
     keeper,
     lastLoad: () => membership.lastLoad,
-    key: () => keyReport.look(),
+    key: () => keyReport.observe(),
     guestsHere: () => guests.here(),
     transfer: () => replication.endpoint,
     usage: () => load.usage,

@@ -152,12 +152,12 @@ describe("a start on a real API server", { skip }, () => {
     const gate = gateOf(own);
     await assert.rejects(gate.confirm("web", "u1"), { reason: "StoreWentBack" });
     await own.beat(says("{}"));
-    assert.notEqual(own.sight.wentBackSince, undefined);
+    assert.notEqual(own.observation.wentBackSince, undefined);
     assert.equal(await own.acquire(says("{}")), false);
     const epoch = own.own.epoch;
     assert.equal(await own.resume(says("{}")), true);
-    assert.equal(own.sight.wentBackSince, undefined);
-    assert.ok(own.sight.epoch > epoch);
+    assert.equal(own.observation.wentBackSince, undefined);
+    assert.ok(own.observation.epoch > epoch);
     await gate.confirm("web", "u1");
   });
 });

@@ -55,7 +55,7 @@ export class Keeper {
   /** When the newest evidence began by which this host lives: the question to corosync, or the renewal. */
   #aliveAtMs: number | undefined;
   /** Corosync has not answered otherwise since. Silence alone does not end the proof before F is over. */
-  #isProofLastWord = false;
+  #isProofFinal = false;
   /** Corosync says that it is quorate, but is not believed yet, because it was silent before. */
   #isSettling = false;
   #error: string | undefined;
@@ -127,7 +127,7 @@ export class Keeper {
     this.#history = history;
     const { endsAtMs = Number.POSITIVE_INFINITY, neededVotes = 0, expirationTime } = this.#state.override ?? {};
     const isExpired = answer.askedAtMs >= endsAtMs && (answer.votes ?? 0) < neededVotes;
-    this.#isProofLastWord = proves && !isExpired;
+    this.#isProofFinal = proves && !isExpired;
     if (!answer.quorate) return "this host is in a partition without quorum";
     if (isExpired) return `corosync is quorate only by a quorum override, which expired at ${expirationTime}`;
     if (answer.inTouch === false) return "corosync reports quorum, but too few members answer its pings";
@@ -224,7 +224,7 @@ export class Keeper {
       this.#error = undefined;
       this.#pet();
     } catch (error) {
-      await this.#letGo();
+      await this.#release();
       if (error instanceof Refused) throw error;
       const why = `${config.device} cannot be armed: ${words(error)}. It must exist, and no other program may have it open (systemd with RuntimeWatchdogSec=, watchdogd, watchdog-mux, sbd)`;
       throw new Refused("WatchdogUnavailable", why);
@@ -252,12 +252,12 @@ export class Keeper {
     } catch (error) {
       throw new Refused("WatchdogUnavailable", `${device} cannot be closed: ${words(error)}`);
     }
-    await this.#letGo();
+    await this.#release();
     this.#parts.log.warn({ device }, "disarmed");
   }
 
   /** Once the device is closed, nothing resets this host. So the watchdog must not be reported as armed, even if the write to the disk fails. */
-  async #letGo(): Promise<void> {
+  async #release(): Promise<void> {
     const closed = () => {
       this.#state = { ...this.#state, armed: false };
     };
@@ -322,7 +322,7 @@ export class Keeper {
 
   #hasFreshProof(): boolean {
     return (
-      this.#isProofLastWord &&
+      this.#isProofFinal &&
       this.#proofAtMs !== undefined &&
       this.#ageMs(this.#proofAtMs) <= this.#parts.config.proofMaxAgeMilliseconds
     );

@@ -96,7 +96,7 @@ describe("datasets that are named and snapshotted as Proxmox VE does it", anyZfs
         storage: () => storage,
         here: () => [],
       });
-      return (await found.lookFor([guestWith()])).disks[0];
+      return (await found.searchFor([guestWith()])).disks[0];
     };
     const [source, replica] = [await foundOn(lab.n1), await foundOn(lab.n2)];
     assert.match(source.snapshotTime, /^20.*Z$/);

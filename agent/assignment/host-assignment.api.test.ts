@@ -18,13 +18,13 @@ describe("the assignment of a host, with an agent's rights", { skip }, () => {
   let assignment: HostAssignment;
   let nodes: readonly ClusterNode[] = [];
 
-  const look = async () => {
+  const reconcile = async () => {
     nodes = (await client.list(CLUSTER_NODES, { fieldSelector: "metadata.name=n1" })).items;
   };
   const chosen = async () => {
-    await look();
+    await reconcile();
     const node = await assignment.choose();
-    await look();
+    await reconcile();
     return node?.metadata.namespace;
   };
   const said = (namespace: string) => {

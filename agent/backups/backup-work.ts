@@ -227,8 +227,8 @@ async function stoppedDisks(parts: BackupParts, backup: Backup, guest: Guest) {
 
 /** A start and a replacement of disks each begin a new run. */
 export function isSameRun(now: Guest, before: Guest): boolean {
-  const wordOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
-  return wordOf(now) === wordOf(before);
+  const fingerprintOf = ({ metadata, status }: Guest) => [metadata.uid, status?.startTime, status?.run?.number].join();
+  return fingerprintOf(now) === fingerprintOf(before);
 }
 
 export function hasOwnDisks({ node, storages }: BackupParts, guest: Guest): boolean {

@@ -67,7 +67,7 @@ export class NodeBackups {
 
   constructor(parts: BackupParts) {
     const cache = <T extends KubeObject>(type: ResourceType<T>, selector = {}) =>
-      watchOf(parts, type, { onChange: () => this.#look(), ...selector });
+      watchOf(parts, type, { onChange: () => this.#reconcile(), ...selector });
     this.#parts = parts;
     this.#queue = new WorkQueue({
       name: "backups",
@@ -112,11 +112,11 @@ export class NodeBackups {
     this.#prepared ??= clean()
       .catch((error: unknown) => log.warn(`what earlier backups left stays: ${classify(error).message}`))
       .then(async () => void (await Promise.all([this.#backups.start(), this.#restores.start()])))
-      .then(() => this.#look());
+      .then(() => this.#reconcile());
     return this.#prepared;
   }
 
-  #look(): void {
+  #reconcile(): void {
     if (this.#signal?.aborted !== false) return;
     if (this.#stores.list().length > 0) this.#prepare().catch(() => {});
     if (!this.#backups.synced || !this.#restores.synced) return;

@@ -59,8 +59,8 @@ export async function checkHost(
     ["containers", () => containers(host)],
   ];
   const findings: Finding[] = [];
-  for (const [check, look] of checks) {
-    const [result, message] = await look().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
+  for (const [check, run] of checks) {
+    const [result, message] = await run().catch((error: unknown): Verdict => ["Missing", classify(error).message]);
     findings.push({ check, result, message });
   }
   return { findings, ...resources, ...(await hardwareWatchdog(host)) };
@@ -197,7 +197,7 @@ function anyStorage({ datasets, btrfsMounts }: Resources): Verdict {
 }
 
 async function machines(host: Host): Promise<Verdict> {
-  const { version, accelerator, firmware = [], tpm, bridges = [] } = await new MachineSupport({ host }).look();
+  const { version, accelerator, firmware = [], tpm, bridges = [] } = await new MachineSupport({ host }).observe();
   if (version === undefined)
     return ["Warning", "without QEMU, no machines run here; install qemu-system-x86 and qemu-utils"];
   const lacks = [

@@ -55,8 +55,8 @@ describe("what the membership controller writes is taken", () => {
 
   test("whatever a cluster is", () =>
     fc.assert(
-      fc.property(config, fc.integer({ min: 1, max: 2 ** 31 }), (wish, version) =>
-        requireAllowedConf(renderCorosync(wish, version)),
+      fc.property(config, fc.integer({ min: 1, max: 2 ** 31 }), (desired, version) =>
+        requireAllowedConf(renderCorosync(desired, version)),
       ),
       { numRuns: 300 },
     ));

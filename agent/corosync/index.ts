@@ -5,10 +5,10 @@ export {
   CONF_PATH,
   hasForeignConf,
 } from "./config-file.ts";
-export { CorosyncSight } from "./corosync-sight.ts";
+export { CorosyncObserver } from "./corosync-observer.ts";
 export { needOnlyMajority } from "./needed-votes.ts";
 export { judgePresentConf, type PresentConf } from "./present-conf.ts";
 export type { Quorum } from "./quorum.ts";
 export { replaceKey } from "./replace-key.ts";
-export { careForCorosync, QDEVICE_UNIT, startCorosync, whileCorosyncIsStopped, wipeCorosync } from "./service.ts";
+export { QDEVICE_UNIT, startCorosync, superviseCorosync, whileCorosyncIsStopped, wipeCorosync } from "./service.ts";
 export { type CorosyncStatus, type LinkStatus, readVersion } from "./status.ts";

@@ -26,14 +26,14 @@ describe("a host that loses the addresses of its links", { skip: ringUnavailable
 
   async function untilIs(wanted: string): Promise<void> {
     let is = "";
-    const look = async () => {
+    const poll = async () => {
       const { quorum, running } = await readStatus(n1.host, { timeoutMs: TIMEOUT_MS });
       const members = quorum.state === "Running" ? quorum.members.length : 0;
       const links = running?.links.map(({ peers }) => peers.map(({ connected }) => Number(connected)).join(""));
       is = `${members} members, links ${links?.join(" ")}`;
       return is === wanted;
     };
-    await until(wanted, look, () => `${is}\n${n1.log()}`);
+    await until(wanted, poll, () => `${is}\n${n1.log()}`);
   }
   async function address(verb: "add" | "delete", ...links: readonly number[]): Promise<void> {
     for (const l of links)

@@ -31,7 +31,7 @@ export async function startCorosync(host: Host): Promise<void> {
 }
 
 /** Gives a corosync that runs the same care as one that Quorate started: others may have started it. Does nothing where it has that. */
-export async function careForCorosync(host: Host): Promise<void> {
+export async function superviseCorosync(host: Host): Promise<void> {
   if (await installDropIn(host, UNIT, DROP_IN, DROP_IN_TEXT)) await startUnit(host, UNIT, { enable: true });
 }
 

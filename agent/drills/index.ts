@@ -12,7 +12,7 @@ import { type Guests, guestDefinition } from "../guests/index.ts";
 import { runReconciler, writeStatus } from "../runtime/index.ts";
 import type { SnapshotParts } from "../snapshots/index.ts";
 
-const LOOK_EVERY_MS = 500;
+const POLL_MS = 500;
 
 export interface DrillParts extends Pick<SnapshotParts, "caches" | "client" | "clock" | "log" | "namespace" | "node"> {
   readonly drivers: Pick<Guests, "console">;
@@ -33,7 +33,7 @@ export function watchDrills(parts: DrillParts, signal: AbortSignal): Promise<voi
     if (guest === undefined || text === undefined) return undefined;
     const definition = guestDefinition(guest, namespace);
     const log = await drivers.console(definition)?.log(definition);
-    if (log?.includes(text) !== true) return { requeueAfterMs: LOOK_EVERY_MS };
+    if (log?.includes(text) !== true) return { requeueAfterMs: POLL_MS };
     const finding = {
       type: CONSOLE_PRINTED,
       status: "True",

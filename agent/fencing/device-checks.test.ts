@@ -48,7 +48,7 @@ class Scene {
 
   async pass(seconds: number): Promise<string[]> {
     for (let second = 0; second < seconds; second += 1) {
-      this.checks.look();
+      this.checks.reconcile();
       await this.clock.advance(1000);
     }
     return this.checks.results.map(({ nodeName, outcome }) => `${nodeName} ${outcome}`);

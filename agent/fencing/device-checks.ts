@@ -53,12 +53,12 @@ export class DeviceChecks {
   }
 
   /** Begins the next check when it is due. Does not wait for devices. */
-  look(): void {
+  reconcile(): void {
     const { clock, nodes, quorate } = this.#options;
     if (this.#underWay || !quorate()) return;
     this.#forget();
     const due = nodes().find(({ metadata: { name, generation }, spec }) => {
-      if ((spec.fencing.devices ?? []).length === 0 || !this.#looksAfter(name)) return false;
+      if ((spec.fencing.devices ?? []).length === 0 || !this.#isResponsibleFor(name)) return false;
       const last = this.#checked.get(name);
       return last === undefined || last.generation !== generation || clock.elapsedMs() - last.at >= EVERY_MS;
     });
@@ -75,13 +75,13 @@ export class DeviceChecks {
     const withDevices = nodes().filter(({ spec }) => (spec.fencing.devices ?? []).length > 0);
     const names = new Set(withDevices.map(({ metadata }) => metadata.name));
     for (const [node, { checks }] of this.#checked) {
-      if (names.has(node) && (this.#looksAfter(node) || !members().includes(node))) continue;
+      if (names.has(node) && (this.#isResponsibleFor(node) || !members().includes(node))) continue;
       this.#checked.delete(node);
       for (const { deviceName: device } of checks) works.remove({ namespace, node, device });
     }
   }
 
-  #looksAfter(name: string): boolean {
+  #isResponsibleFor(name: string): boolean {
     const { node, members } = this.#options;
     if (!members().includes(name)) return false;
     const others = [node, ...members()].filter((each) => each !== name).sort();

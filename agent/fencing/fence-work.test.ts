@@ -73,7 +73,7 @@ class Scene {
   }
 
   async answer(): Promise<string> {
-    this.work.look();
+    this.work.reconcile();
     for (let second = 0; second < 60 && this.work.answers.length === 0; second += 1) {
       await new Promise((resolve) => setImmediate(resolve));
       await this.clock.advance(1000);
@@ -101,7 +101,7 @@ describe("an agent that is ordered to switch a host off", () => {
     assert.equal(await one.answer(), "Off: ipmi confirmed that it is off");
     const asks = ["status", "off", "status", "status", "status"].map((action) => `fence_ipmilan ${action}`);
     assert.deepEqual(one.done, asks);
-    one.work.look();
+    one.work.reconcile();
     await one.clock.advance(5_000);
     assert.deepEqual(one.done, asks, "an order is carried out once");
     one.order = undefined;

@@ -47,7 +47,7 @@ export class FenceWork {
   }
 
   /** Begins what this node is asked for. Does not wait for devices. */
-  look(): void {
+  reconcile(): void {
     const { node, nodes } = this.#options;
     const answered = new Set(this.answers.map(({ uid }) => uid));
     for (const uid of this.#answers.keys()) if (!answered.has(uid)) this.#answers.delete(uid);

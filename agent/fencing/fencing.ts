@@ -15,9 +15,9 @@ export class Fencing {
   }
 
   /** To be called after each change, and about once a second. Does not wait for devices. */
-  look(): void {
-    this.#work.look();
-    this.#checks.look();
+  reconcile(): void {
+    this.#work.reconcile();
+    this.#checks.reconcile();
   }
 
   /** Its part of the status of this node. */

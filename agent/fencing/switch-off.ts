@@ -26,9 +26,9 @@ export async function switchOff(
   // A device may report a failure and switch the host off all the same. Only its status counts.
   let [problem] = failures(await all((device) => device.off()));
   for (;;) {
-    const looks = await all((device) => device.status());
-    if (looks.every((look) => look.status === "fulfilled" && look.value === "Off")) return;
-    problem = failures(looks)[0] ?? problem;
+    const answers = await all((device) => device.status());
+    if (answers.every((answer) => answer.status === "fulfilled" && answer.value === "Off")) return;
+    problem = failures(answers)[0] ?? problem;
     if (clock.elapsedMs() + POLL_MS > until) break;
     await clock.sleep(POLL_MS);
   }

@@ -103,40 +103,40 @@ function watch(
 describe("the look at the guests of a host", () => {
   it("asks for all that belong here with one question", async () => {
     const host = new SlowHost();
-    const looks = watch(host, [guest("a"), guest("b"), guest("elsewhere", "n2")]);
-    const done = looks.look();
+    const watcher = watch(host, [guest("a"), guest("b"), guest("elsewhere", "n2")]);
+    const done = watcher.observe();
     await host.answer();
     await done;
     assert.deepEqual(host.asked, [["a", "b"]]);
-    assert.deepEqual(looks.here(), ["a", "b"]);
+    assert.deepEqual(watcher.here(), ["a", "b"]);
   });
 
   it("sees a service that ran here and is bound elsewhere by now", async () => {
     const host = new SlowHost();
     await host.host.writeFileAtomic("/run/quorate/services/moved.service", "", { mode: 0o600 });
-    const looks = watch(host, [guest("moved", "n2"), guest("elsewhere", "n2")]);
-    const done = looks.look();
+    const watcher = watch(host, [guest("moved", "n2"), guest("elsewhere", "n2")]);
+    const done = watcher.observe();
     await host.answer();
     await done;
     assert.deepEqual(host.asked, [["moved"]]);
-    assert.deepEqual(looks.here(), ["moved"]);
-    assert.equal(looks.running("moved"), true);
+    assert.deepEqual(watcher.here(), ["moved"]);
+    assert.equal(watcher.running("moved"), true);
   });
 
   it("asks once more for all who called meanwhile, and none of them gets the older answer", async () => {
     const host = new SlowHost();
-    const looks = watch(host, [guest("a")]);
-    const first = looks.look();
+    const watcher = watch(host, [guest("a")]);
+    const first = watcher.observe();
     while (host.asked.length === 0) await new Promise((resolve) => setImmediate(resolve));
     host.state = "Stopped";
     const seen: (boolean | "unknown")[] = [];
     const later = Array.from({ length: 20 }, async () => {
-      await looks.look();
-      seen.push(looks.running("a"));
+      await watcher.observe();
+      seen.push(watcher.running("a"));
     });
     await host.answer();
     await first;
-    assert.equal(looks.running("a"), true);
+    assert.equal(watcher.running("a"), true);
     assert.deepEqual(seen, []);
     await host.answer();
     await Promise.all(later);
@@ -147,15 +147,15 @@ describe("the look at the guests of a host", () => {
   it("goes on after a question that failed", async () => {
     const host = new SlowHost();
     host.services.isAway = true;
-    const looks = watch(host, [guest("a")]);
-    const [first, second] = [looks.look(), looks.look()];
+    const watcher = watch(host, [guest("a")]);
+    const [first, second] = [watcher.observe(), watcher.observe()];
     await assert.rejects(first, /the bus is away/);
     await assert.rejects(second, /the bus is away/);
     host.services.isAway = false;
-    const third = looks.look();
+    const third = watcher.observe();
     await host.answer();
     await third;
-    assert.equal(looks.running("a"), true);
+    assert.equal(watcher.running("a"), true);
   });
 });
 
@@ -175,7 +175,7 @@ describe("the status of a guest", () => {
     const object = guest("a");
     const written: ShownStatus[] = [];
     const client = recording(object, written);
-    const looks = watch(host, [object], client);
+    const watcher = watch(host, [object], client);
     for (const state of ["Running", "Stopped"] as const) {
       host.state = state;
       object.status = {
@@ -183,10 +183,10 @@ describe("the status of a guest", () => {
         ...written.at(-1),
         ...(state === "Stopped" ? { lastNodeName: "n9", startTime: "2026-11-22T00:00:00Z" } : {}),
       };
-      const done = looks.look();
+      const done = watcher.observe();
       await host.answer();
       await done;
-      await looks.report();
+      await watcher.report();
     }
     assert.deepEqual(
       written.map(({ lastNodeName: node, startTime: startedAt }) => ({ node, startedAt })),
@@ -203,11 +203,11 @@ describe("the status of a guest", () => {
     const written: ShownStatus[] = [];
     const client = recording(object, written);
     let renewedAt: number | undefined;
-    const looks = watch(host, [object], client, () => renewedAt);
-    const done = looks.look();
+    const watcher = watch(host, [object], client, () => renewedAt);
+    const done = watcher.observe();
     await host.answer();
     await done;
-    await looks.report();
+    await watcher.report();
     const lost = {
       type: "Ready",
       status: "Unknown",
@@ -217,10 +217,10 @@ describe("the status of a guest", () => {
     } as const;
     object.metadata.resourceVersion = "9";
     object.status = { ...object.status, ...written[0], state: "Unknown", conditions: [lost] };
-    await looks.report();
+    await watcher.report();
     assert.equal(written.length, 1);
     renewedAt = systemClock.elapsedMs();
-    await looks.report();
+    await watcher.report();
     assert.deepEqual([written.length, written[1]?.state, written[1]?.conditions?.[0]?.status], [2, "Running", "True"]);
   });
 
@@ -238,12 +238,12 @@ describe("the status of a guest", () => {
       },
     } as unknown as KubeClient;
     const host = new SlowHost();
-    const looks = watch(host, guests, client, undefined, clock);
+    const watcher = watch(host, guests, client, undefined, clock);
     for (let round = 0; round < 5; round += 1) {
-      const done = looks.look();
+      const done = watcher.observe();
       await host.answer();
       await done;
-      await looks.report();
+      await watcher.report();
     }
     assert.deepEqual(
       written,
@@ -259,11 +259,11 @@ describe("the status of a guest", () => {
     const client = {
       applyStatus: async (_: unknown, { status }: { status: ShownStatus }) => void written.push(status),
     } as unknown as KubeClient;
-    const looks = watch(host, [older, guest("a")], client);
-    const done = looks.look();
+    const watcher = watch(host, [older, guest("a")], client);
+    const done = watcher.observe();
     await host.answer();
     await done;
-    await looks.report();
+    await watcher.report();
     const [ready] = written[0]?.conditions ?? [];
     assert.equal(written.length, 1);
     assert.equal(`${ready?.type}=${ready?.status} ${ready?.reason}`, "Ready=False UnitTaken");
@@ -282,11 +282,11 @@ describe("the volumes in the status of a running guest", () => {
   async function reported(host: SlowHost, status: ShownStatus): Promise<ShownStatus["volumes"]> {
     const object = { ...guest("a"), metadata, spec, status: { nodeName: "n1", vmid: 100, ...status } };
     const written: ShownStatus[] = [];
-    const looks = watch(host, [object], recording(object, written));
-    const done = looks.look();
+    const watcher = watch(host, [object], recording(object, written));
+    const done = watcher.observe();
     await host.answer();
     await done;
-    await looks.report();
+    await watcher.report();
     return written[0]?.volumes;
   }
 
@@ -313,26 +313,26 @@ describe("the volumes in the status of a running guest", () => {
 describe("the list of guests for the Lease", () => {
   it("names what the host said last, however old, and what may have been started since", async () => {
     const host = new SlowHost();
-    const looks = watch(host, [guest("a"), guest("b")]);
-    const first = looks.look();
+    const watcher = watch(host, [guest("a"), guest("b")]);
+    const first = watcher.observe();
     await host.answer();
     await first;
-    assert.deepEqual(looks.listed().get("a"), "2026-11-21T00:00:00Z");
+    assert.deepEqual(watcher.listed().get("a"), "2026-11-21T00:00:00Z");
     host.state = "Stopped";
     host.services.isAway = true;
-    looks.expect("c");
-    await assert.rejects(looks.look());
-    assert.deepEqual([...looks.listed().keys()], ["a", "b", "c"]);
+    watcher.expect("c");
+    await assert.rejects(watcher.observe());
+    assert.deepEqual([...watcher.listed().keys()], ["a", "b", "c"]);
     host.services.isAway = false;
-    const second = looks.look();
+    const second = watcher.observe();
     await host.answer();
     await second;
-    assert.deepEqual([...looks.listed().keys()], ["c"], "its start is not over");
-    looks.settled("c");
-    const third = looks.look();
+    assert.deepEqual([...watcher.listed().keys()], ["c"], "its start is not over");
+    watcher.settled("c");
+    const third = watcher.observe();
     await host.answer();
     await third;
-    assert.deepEqual([...looks.listed().keys()], []);
+    assert.deepEqual([...watcher.listed().keys()], []);
   });
 });
 
@@ -356,20 +356,20 @@ describe("the intent of a start", () => {
         return { ...cached, metadata, status: { ...cached.status, ...applied.status } };
       },
     } as unknown as KubeClient;
-    const looks = watch(host, [cached], client);
-    const done = looks.look();
+    const watcher = watch(host, [cached], client);
+    const done = watcher.observe();
     await host.answer();
     await done;
-    await looks.intend(object());
+    await watcher.intend(object());
     const [intent] = written;
     assert.equal(intent?.metadata.resourceVersion, "7");
     assert.equal(intent?.status.lastNodeName, "n1");
     assert.notEqual(intent?.status.startTime, "2026-11-01T00:00:00Z");
     assert.deepEqual(intent?.status.volumes, [{ name: "root", storageName: "tank", size: "1Gi" }]);
-    await looks.report();
+    await watcher.report();
     assert.equal(written.at(-1)?.status.lastNodeName, "n1");
     assert.equal(written.at(-1)?.status.startTime, intent?.status.startTime);
-    assert.equal(looks.latest(cached).status?.lastNodeName, "n1", "who moves it goes by it too");
+    assert.equal(watcher.latest(cached).status?.lastNodeName, "n1", "who moves it goes by it too");
   });
 
   it("remembers the disk of a volume that was taken out of the spec since", async () => {
@@ -410,7 +410,7 @@ it("reports a hung machine as stopped only when its kill has cleaned up", async 
     status = { state: "Stopped" };
     return cleanup.promise;
   };
-  const looks = new GuestWatch({
+  const watcher = new GuestWatch({
     node: "n1",
     namespace: "lab",
     clock,
@@ -419,11 +419,11 @@ it("reports a hung machine as stopped only when its kill has cleaned up", async 
     guests: () => [{ metadata: { name: "web1" }, spec: { machine: { driver: "QEMU" } }, status: { nodeName: "n1" } }],
     onChange: () => {},
   });
-  for (let second = 0; second <= 190; second += 5) await clock.advance(5_000).then(() => looks.look());
+  for (let second = 0; second <= 190; second += 5) await clock.advance(5_000).then(() => watcher.observe());
   assert.equal(status.state, "Stopped");
-  assert.notEqual(looks.running("web1"), false);
+  assert.notEqual(watcher.running("web1"), false);
   cleanup.resolve();
-  await clock.advance(1_000).then(() => looks.look());
-  assert.equal(looks.running("web1"), false);
-  assert.match(looks.lastRun("web1").failure, /^Hung: /);
+  await clock.advance(1_000).then(() => watcher.observe());
+  assert.equal(watcher.running("web1"), false);
+  assert.match(watcher.lastRun("web1").failure, /^Hung: /);
 });

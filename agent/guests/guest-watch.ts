@@ -88,7 +88,7 @@ export class GuestWatch {
   readonly #killing = new Set<string>();
   readonly #pending = new PendingStarts();
   readonly #reporting = new KeyedMutex();
-  readonly #look = sharedCall(() => this.#ask());
+  readonly #observe = sharedCall(() => this.#ask());
 
   constructor(options: GuestWatchOptions) {
     this.#options = options;
@@ -233,8 +233,8 @@ export class GuestWatch {
   }
 
   /** The result is never older than the call. Calls during a running query share the next one. */
-  look(): Promise<void> {
-    return this.#look();
+  observe(): Promise<void> {
+    return this.#observe();
   }
 
   async #ask(): Promise<void> {
@@ -314,7 +314,7 @@ export class GuestWatch {
   /** Reports one guest at once. After a start, that precedes the command's result, so the CRM records both in one write. */
   async reportNow(name: string): Promise<void> {
     const { guests, node } = this.#options;
-    await this.look();
+    await this.observe();
     await this.#reporting.run(name, async () => {
       const cached = guests().find(({ metadata }) => metadata.name === name);
       const guest = cached && this.latest(cached);

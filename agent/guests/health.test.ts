@@ -28,8 +28,8 @@ test("a guest serves from its first good probe until too many in a row have fail
   const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(server, "listening");
   const clock = new ManualClock();
-  let looks = 0;
-  const health = healthOf(clock, async () => ({ ...fine, looks: ++looks }));
+  let polls = 0;
+  const health = healthOf(clock, async () => ({ ...fine, polls: ++polls }));
   const guest = guestWith({ readinessProbe: { type: "TCP", port: server.address().port, failureThreshold: 2 } });
   assert.match(health.of(guest).notServing, /not been probed/);
   health.check([guest]);
@@ -41,7 +41,7 @@ test("a guest serves from its first good probe until too many in a row have fail
     return health.of(guest).notServing !== undefined;
   });
   assert.match(health.of(guest).notServing, /cannot connect to 127\.0\.0\.1/);
-  assert.ok(looks >= 3, "one failure was not enough");
+  assert.ok(polls >= 3, "one failure was not enough");
 });
 
 test("a guest that was Ready stays so when its agent is restarted, and one that hangs delays no other", async () => {

@@ -61,7 +61,7 @@ class Loaded implements Disposable {
   });
 
   /** Ten seconds in which each guest uses so many millicores. @returns when the load that is shown was measured */
-  async look(millicores: Record<string, number>): Promise<string | undefined> {
+  async observe(millicores: Record<string, number>): Promise<string | undefined> {
     await this.clock.advance(10_000);
     for (const [name, used] of Object.entries(millicores)) this.used.set(name, (this.used.get(name) ?? 0) + used * 10);
     await this.load.measure(Object.keys(millicores).map(guest));
@@ -81,8 +81,8 @@ function guest(name: string): Guest {
 describe("the load that is shown of a host", () => {
   it("has all its guests, and no other", async () => {
     using loaded = new Loaded();
-    assert.equal(await loaded.look({ web2: 0, web1: 0 }), undefined);
-    await loaded.look({ web2: 500, web1: 250 });
+    assert.equal(await loaded.observe({ web2: 0, web1: 0 }), undefined);
+    await loaded.observe({ web2: 500, web1: 250 });
     assert.deepEqual(loaded.load.usage, {
       measurementTime: "2026-01-01T00:00:20Z",
       guests: [
@@ -90,7 +90,7 @@ describe("the load that is shown of a host", () => {
         { name: "web2", cpuMillicores: 500, memoryBytes: MIB },
       ],
     });
-    for (let i = 0; i < 6; i += 1) await loaded.look({ web1: 250 });
+    for (let i = 0; i < 6; i += 1) await loaded.observe({ web1: 250 });
     assert.deepEqual(
       loaded.load.usage?.guests?.map(({ name }) => name),
       ["web1"],
@@ -99,12 +99,12 @@ describe("the load that is shown of a host", () => {
 
   it("is written anew only for a change that matters, and at most once a minute, however many guests change", async () => {
     using loaded = new Loaded();
-    const writes = async (of: (look: number) => Record<string, number>) => {
+    const writes = async (of: (observe: number) => Record<string, number>) => {
       const shown = new Set<string | undefined>();
-      for (let i = 0; i < 60; i += 1) shown.add(await loaded.look(of(i)));
+      for (let i = 0; i < 60; i += 1) shown.add(await loaded.observe(of(i)));
       return shown.size;
     };
-    await loaded.look({ web1: 0, web2: 0 });
+    await loaded.observe({ web1: 0, web2: 0 });
     assert.equal(await writes((i) => ({ web1: 1000 + (i % 3) * 40, web2: 500 })), 1);
     const busy = await writes((i) => ({ web1: 1000 + i * 200, web2: 90_000 - i * 1000 }));
     assert.ok(busy > 5 && busy <= 11, `${busy} in ten minutes`);

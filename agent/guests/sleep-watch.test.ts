@@ -40,66 +40,66 @@ describe("a host that slept", () => {
 
   it("holds its guests, and lets them go on by a renewal that was sent after it woke up", async () => {
     const sleep = watch();
-    await sleep.look();
+    await sleep.check();
     passes(250);
-    await sleep.look();
+    await sleep.check();
     assert.deepEqual(host.commands, [], "awake");
     renewedAt = boottime;
     passes(10, 8_000);
-    await sleep.look();
+    await sleep.check();
     assert.deepEqual(host.commands, FROZEN);
     passes(250);
-    await sleep.look();
+    await sleep.check();
     assert.deepEqual(host.commands, FROZEN, "held once; the renewal is from before");
     renewedAt = boottime;
-    await sleep.look();
+    await sleep.check();
     assert.deepEqual(host.commands, [...FROZEN, ...THAWED]);
     passes(250);
-    await sleep.look();
+    await sleep.check();
     assert.equal(host.commands.length, 4);
   });
 
   it("is held again when it sleeps again", async () => {
     const sleep = watch();
-    await sleep.look();
+    await sleep.check();
     for (let nap = 0; nap < 2; nap++) {
       passes(10, 2_000);
-      await sleep.look();
+      await sleep.check();
     }
     assert.deepEqual(host.commands, [...FROZEN, ...FROZEN]);
   });
 
   it("stays held by an agent that is started anew", async () => {
     const sleep = watch();
-    await sleep.look();
+    await sleep.check();
     passes(10, 5_000);
-    await sleep.look();
+    await sleep.check();
     const next = watch();
-    await next.look();
+    await next.check();
     assert.deepEqual(host.commands, FROZEN);
     passes(100);
     renewedAt = boottime;
-    await next.look();
+    await next.check();
     assert.deepEqual(host.commands, [...FROZEN, ...THAWED]);
   });
 
   it("tries again to hold what could not be held, and to let go on what could not", async () => {
     const sleep = watch();
-    await sleep.look();
+    await sleep.check();
     passes(10, 5_000);
     host.on(["systemctl", "--no-ask-password", "freeze"], { exitCode: 1, stderr: "no freezer" });
-    await assert.rejects(sleep.look(), { reason: "NotHeld", message: /web1.service, db.service: .*no freezer/ });
+    await assert.rejects(sleep.check(), { reason: "NotHeld", message: /web1.service, db.service: .*no freezer/ });
     host.on(["systemctl", "--no-ask-password", "freeze"], "");
     passes(250);
-    await sleep.look();
+    await sleep.check();
     passes(250);
     renewedAt = boottime;
     host
       .on(["systemctl", "--no-ask-password", "thaw"], { exitCode: 1, stderr: "busy" })
       .on(["systemctl", "show"], "frozen\n");
-    await assert.rejects(sleep.look(), { reason: "NotReleased" });
+    await assert.rejects(sleep.check(), { reason: "NotReleased" });
     host.on(["systemctl", "show"], "running\n");
-    await sleep.look();
+    await sleep.check();
     assert.deepEqual(await new GuestHold(host, "lab").held(), []);
   });
 });

@@ -32,7 +32,7 @@ export class SleepWatch {
   }
 
   /** Checks whether the host has slept, and freezes its guests or lets them go on. @throws QuorateError NotHeld, NotReleased */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { clock, awakeMs, hold, units, renewedAt, log } = this.#options;
     const sleptMs = clock.elapsedMs() - awakeMs();
     const before = this.#sleptMs;

@@ -136,7 +136,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
       log,
       () => {},
     ),
-    look: async () => ({
+    observe: async () => ({
       quorate: true,
       membership: "{}",
       processes: new Map(),
@@ -164,7 +164,7 @@ async function live(seconds: number, at: (second: number) => Partial<LrmSurround
       },
     },
     relist: async () => parts.relist?.(),
-    mayGoOn: async () => parts.settled?.(now / 1000) ?? false,
+    mayResume: async () => parts.settled?.(now / 1000) ?? false,
     endStrays: () => {},
     report: async (guest, result) => parts.reported?.(guest, result),
     onMode: () => {},

@@ -70,11 +70,11 @@ export interface LrmOptions {
   readonly work: WorkTable;
   readonly bootOrder: Pick<BootFile, "read" | "keep">;
   readonly startBar?: StartBarring;
-  readonly look: () => Promise<LrmSurroundings>;
-  /** Reads all objects of guests with quorum, so that `look` is up to date. */
+  readonly observe: () => Promise<LrmSurroundings>;
+  /** Reads all objects of guests with quorum, so that `observe` is up to date. */
   readonly relist: () => Promise<void>;
   /** Whether the agent may go on after the store went back. Called once a round while the agent's Lease shows the return. */
-  readonly mayGoOn: (since: string) => Promise<boolean>;
+  readonly mayResume: (since: string) => Promise<boolean>;
   /** Whether others have quorum without this host. Called once a round while it has none itself. @param isNewLoss it had quorum since the last call */
   readonly isReplaced: (isNewLoss: boolean) => Promise<boolean>;
   /** Ends the strays that certainly run on another node, too. Calls `expire` if that fails. Called once a round. Does not wait. */
@@ -167,7 +167,7 @@ export class Lrm {
   async sayNow(signal: AbortSignal): Promise<void> {
     const { lease, node } = this.#options;
     const around = await this.#renew(signal);
-    if (!around.quorate || !lease.isHeld || lease.sight.epoch !== this.#state.epoch)
+    if (!around.quorate || !lease.isHeld || lease.observation.epoch !== this.#state.epoch)
       throw new QuorateError("LeaseNotHeld", `the Lease of ${node} is no longer held by its agent`);
   }
 
@@ -213,21 +213,21 @@ export class Lrm {
       const now = this.#options.clock.elapsedMs();
       const sameRound = now - this.#lastRound < ROUND_MS;
       if (!sameRound) this.#lastRound = now;
-      if (this.#options.lease.sight.readAt === undefined) await this.#readLease(signal);
-      const around = await this.#look();
+      if (this.#options.lease.observation.readAt === undefined) await this.#readLease(signal);
+      const around = await this.#observe();
       if (!sameRound) await this.#heal(around, signal);
       const { lease } = this.#options;
-      const { sight } = lease;
+      const { observation } = lease;
       const view: LrmView = {
         node: this.#options.node,
         quorate: around.quorate,
-        storeReadable: around.storeReadable && this.#sightIsFresh(now),
+        storeReadable: around.storeReadable && this.#observationIsFresh(now),
         lease: {
-          holder: sight.holder,
-          epoch: sight.epoch,
-          taken: sight.word === "taken",
-          ...(sight.lost === undefined ? {} : { lost: true }),
-          ...(sight.wentBackSince === undefined ? {} : { wentBack: true }),
+          holder: observation.holder,
+          epoch: observation.epoch,
+          taken: observation.word === "taken",
+          ...(observation.lost === undefined ? {} : { lost: true }),
+          ...(observation.wentBackSince === undefined ? {} : { wentBack: true }),
         },
         ...(this.#isListed && !around.storeWentBack ? {} : { unlisted: true }),
         watchdog: around.watchdog,
@@ -258,7 +258,7 @@ export class Lrm {
         await this.#end.liftBar(around.hasLeft === true ? [] : guestsUnderHa(around));
       let again = false;
       for (const effect of result.effects) again = (await this.#apply(effect, around, signal)) || again;
-      if (this.#end.hasBegun) await this.#payOwed(around, signal);
+      if (this.#end.hasBegun) await this.#runPending(around, signal);
       await this.#beatIfDue(signal);
       await this.#reportResults();
       await this.#attempt("keep the order of starts", async () => {
@@ -273,8 +273,8 @@ export class Lrm {
    * Whether the view of the Lease is fresh enough. After an old renewal nothing may be begun. A Lease that is missing or held by somebody else
    * cannot be renewed here. Then the last read counts, because this host must know that its Lease was taken.
    */
-  #sightIsFresh(now: number): boolean {
-    const { holder, renewedAt, readAt } = this.#options.lease.sight;
+  #observationIsFresh(now: number): boolean {
+    const { holder, renewedAt, readAt } = this.#options.lease.observation;
     if (readAt === undefined) return false;
     const cannotRenew = holder === "crm" || holder === "other" || holder === "missing";
     const at = cannotRenew ? readAt : renewedAt;
@@ -289,9 +289,9 @@ export class Lrm {
   }
 
   /** Settles differences between the records and what runs, before anything is begun. */
-  async #heal(around: Looked, signal: AbortSignal): Promise<void> {
-    const { lease, endStrays, mayGoOn } = this.#options;
-    const { wentBackSince, lost } = lease.sight;
+  async #heal(around: Observed, signal: AbortSignal): Promise<void> {
+    const { lease, endStrays, mayResume } = this.#options;
+    const { wentBackSince, lost } = lease.observation;
     if (wentBackSince === undefined) {
       endStrays(around.storeReadable ? around.strays : [], (why) => this.#expire(why));
       return;
@@ -299,12 +299,12 @@ export class Lrm {
     this.#listedEpoch = undefined;
     if (!around.quorate || lost !== undefined) return;
     await this.#attempt("resume after an etcd restore", async () => {
-      if (await mayGoOn(wentBackSince)) await lease.resume(this.#beat(around), signal);
+      if (await mayResume(wentBackSince)) await lease.resume(this.#beat(around), signal);
       return false;
     });
   }
 
-  async #isReplaced({ quorate, isolation, storeReadable }: Looked): Promise<boolean> {
+  async #isReplaced({ quorate, isolation, storeReadable }: Observed): Promise<boolean> {
     this.#isIsolated = !quorate && isolation !== "Reset";
     this.#hadQuorum ||= quorate;
     if (quorate || isolation !== "GiveUp" || !storeReadable || !this.#options.lease.isHeld) return false;
@@ -321,7 +321,7 @@ export class Lrm {
    * Without quorum, only a boot that lives by its Lease renews it. The others must be able to prove that a host is gone that is to be reset, and that
    * an earlier boot is, whose guests ended with it.
    */
-  #mayRenew({ quorate, isolation }: Looked): boolean {
+  #mayRenew({ quorate, isolation }: Observed): boolean {
     return quorate || (isolation !== "Reset" && this.#options.lease.isHeld);
   }
 
@@ -330,7 +330,7 @@ export class Lrm {
   }
 
   /** The caches may be older than the acquisition of the Lease. Guests that they show here may belong to other nodes by now. */
-  #listOnce({ storeWentBack }: Looked): void {
+  #listOnce({ storeWentBack }: Observed): void {
     const { epoch } = this.#state;
     // The corrections of the controllers are read when they are complete.
     if (epoch === undefined || storeWentBack) this.#listedEpoch = undefined;
@@ -358,7 +358,7 @@ export class Lrm {
     });
   }
 
-  async #apply(effect: LrmEffect, around: Looked, signal: AbortSignal): Promise<boolean> {
+  async #apply(effect: LrmEffect, around: Observed, signal: AbortSignal): Promise<boolean> {
     const { lease, work, keeper } = this.#options;
     switch (effect.type) {
       case "acquireLease":
@@ -424,7 +424,7 @@ export class Lrm {
     }
   }
 
-  #payOwed(around: Looked, signal: AbortSignal): Promise<void> {
+  #runPending(around: Observed, signal: AbortSignal): Promise<void> {
     return this.#end.pay({
       disarm: () => this.#disarm(),
       release: () => this.#release(around, signal),
@@ -441,7 +441,7 @@ export class Lrm {
     });
   }
 
-  async #release(around: Looked, signal: AbortSignal): Promise<boolean> {
+  async #release(around: Observed, signal: AbortSignal): Promise<boolean> {
     return this.#attempt("release the node's Lease", async () => {
       await this.#options.lease.release(this.#beat(around), signal);
       this.#end.paid("releaseLease");
@@ -484,16 +484,16 @@ export class Lrm {
     ];
   }
 
-  async #look(): Promise<Looked> {
-    const lookedAt = this.#options.clock.elapsedMs();
-    return { ...(await this.#options.look()), lookedAt };
+  async #observe(): Promise<Observed> {
+    const observedAt = this.#options.clock.elapsedMs();
+    return { ...(await this.#options.observe()), observedAt };
   }
 
-  #beat(around: Looked): Beat {
+  #beat(around: Observed): Beat {
     return {
       vacated: this.#end.barred,
       annotations: () => ({
-        [MEMBERSHIP_ANNOTATION]: reportLater(around.membership, this.#options.clock.elapsedMs() - around.lookedAt),
+        [MEMBERSHIP_ANNOTATION]: reportLater(around.membership, this.#options.clock.elapsedMs() - around.observedAt),
         [MODE_ANNOTATION]: this.#mode,
         [GUESTS_ANNOTATION]: formatRunningGuests(around.processes),
         ...(around.moves !== undefined && { [MOVES_ANNOTATION]: around.moves }),
@@ -503,7 +503,7 @@ export class Lrm {
 
   /** Sends the heartbeat. It reports the state right before it is sent: the round may have begun long ago. */
   async #beatIfDue(signal: AbortSignal): Promise<void> {
-    const around = await this.#look();
+    const around = await this.#observe();
     const now = this.#options.clock.elapsedMs();
     const membership = reportWithoutAge(around.membership);
     if (membership !== this.#membership) this.#changedAt = [...this.#changedAt.slice(-2), now];
@@ -516,9 +516,9 @@ export class Lrm {
     if (this.#reportOf(around) === this.#lastReport && now - this.#lastBeat < interval) return;
     await this.#attempt("renew the node's Lease", async () => {
       await keeper.renewing(async () => {
-        const { renewedAt } = lease.sight;
+        const { renewedAt } = lease.observation;
         await this.#renew(signal);
-        return lease.isHeld && lease.sight.renewedAt !== renewedAt;
+        return lease.isHeld && lease.observation.renewedAt !== renewedAt;
       });
       // The store may have gone back meanwhile. So everything is read anew, as after an acquisition.
       if (now - this.#lastBeat > this.#options.leaseMs()) this.#listedEpoch = undefined;
@@ -528,8 +528,8 @@ export class Lrm {
   }
 
   /** Nothing may be awaited between the observation and the write: an older list of guests would withdraw an announced start. */
-  async #renew(signal: AbortSignal): Promise<Looked> {
-    const around = await this.#look();
+  async #renew(signal: AbortSignal): Promise<Observed> {
+    const around = await this.#observe();
     const report = this.#reportOf(around);
     await this.#options.lease.beat({ ...this.#beat(around), onlyIfFree: !this.#mayRenew(around) }, signal);
     this.#lastReport = report;
@@ -537,7 +537,7 @@ export class Lrm {
   }
 
   /** A change of this is reported at once. The start times of guests decide nothing, so they wait for the next renewal. */
-  #reportOf({ membership, processes, moves }: Looked): string {
+  #reportOf({ membership, processes, moves }: Observed): string {
     return `${reportWithoutAge(membership)}\n${this.#mode}\n${[...processes.keys()].sort()}\n${moves}`;
   }
 }
@@ -557,4 +557,4 @@ function mayRun({ guests, strays, processes }: LrmSurroundings): boolean {
 }
 
 /** The surroundings, and when they were read. */
-type Looked = LrmSurroundings & { readonly lookedAt: number };
+type Observed = LrmSurroundings & { readonly observedAt: number };

@@ -97,7 +97,7 @@ export class NodeLease {
     this.#holder = `${options.node}/${options.bootId}`;
   }
 
-  get sight(): LeaseObservation {
+  get observation(): LeaseObservation {
     const lease = this.#lease;
     const seen = {
       ...(this.#renewedAt === undefined ? {} : { renewedAt: this.#renewedAt }),
@@ -118,7 +118,7 @@ export class NodeLease {
 
   /** This boot holds the Lease under the acquired epoch, and the store has not gone back. */
   get isHeld(): boolean {
-    const { holder, word, lost, wentBackSince } = this.sight;
+    const { holder, word, lost, wentBackSince } = this.observation;
     return holder === "self" && word === "known" && lost === undefined && wentBackSince === undefined;
   }
 
@@ -169,7 +169,7 @@ export class NodeLease {
    */
   async acquire(beat: Beat & { readonly guestsMayRun: boolean }, signal?: AbortSignal): Promise<boolean> {
     await this.#write(async (lease, call) => {
-      const { word, lost } = this.sight;
+      const { word, lost } = this.observation;
       if (lost !== undefined || this.#wentBackSince !== undefined || (word === "taken" && beat.guestsMayRun))
         return lease;
       if (lease === undefined)
@@ -201,7 +201,7 @@ export class NodeLease {
       const cleared = { ...lease, metadata: { ...lease.metadata, annotations: kept } };
       return takeLease(this.#options.client, cleared, { ...claim, annotations }, call);
     }, signal);
-    if (this.sight.holder !== "self" || this.sight.word !== "known") return false;
+    if (this.observation.holder !== "self" || this.observation.word !== "known") return false;
     this.#wentBackSince = undefined;
     return true;
   }

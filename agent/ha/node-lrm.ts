@@ -8,7 +8,7 @@ import type { LiveMoves } from "../migration/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import type { GuestOwner, StartPermit } from "../owner/index.ts";
 import { patchStatus, sharedCall, writeStatus } from "../runtime/index.ts";
-import type { KeeperCare } from "../watchdog/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { BootFile } from "./boot-file.ts";
 import { commanded, knownResults } from "./guests.ts";
 import { LeaseFile } from "./lease-file.ts";
@@ -20,7 +20,7 @@ import { SelfShutdowns } from "./self-shutdowns.ts";
 import { StartGate } from "./start-gate.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmParameters, type ReportedMode } from "./step/index.ts";
 import { StoreReturn } from "./store-return.ts";
-import { StrayCare } from "./stray-care.ts";
+import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
 
 export interface NodeLrmOptions
@@ -28,11 +28,11 @@ export interface NodeLrmOptions
   readonly bootId: string;
   readonly events: EventRecorder;
   readonly caches: NodeCaches;
-  readonly keeper: KeeperCare;
+  readonly keeper: KeeperSupervisor;
   readonly owner: GuestOwner;
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
-  readonly look: () => LrmSurroundings;
+  readonly observe: () => LrmSurroundings;
   /** The other nodes that this host's corosync has as members. */
   readonly members: () => readonly string[];
   /** This host's corosync answers. */
@@ -45,20 +45,20 @@ export class NodeLrm {
   readonly #lrm: Lrm;
   readonly #work: WorkTable;
   readonly #shutdowns: SelfShutdowns;
-  readonly #strays: StrayCare;
+  readonly #strays: StraySupervisor;
   /** The checks and announcements around each start. A start is announced in the Lease and in the Guest, and decided on fresh reads. */
   readonly permit: StartPermit;
   readonly #lease: NodeLease;
 
   /** Call this when the caches are filled: earlier results are read from them. */
   constructor(options: NodeLrmOptions) {
-    const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, look, onMode } = options;
+    const { client, clock, node, namespace, log, bootId, caches, keeper, guests, moves, observe, onMode } = options;
     this.#shutdowns = new SelfShutdowns(options.host, node);
     this.#work = new WorkTable(operationsOf(options, this.#shutdowns), clock, log, (hasStarted) => {
       const poke = () => this.poke();
       // A start has queried the host already.
       if (hasStarted) poke();
-      else void guests.look().then(poke, poke);
+      else void guests.observe().then(poke, poke);
     });
     // Read at each use: the cluster's timings and limits change while the agent runs.
     const leaseMs = () => caches.cluster()?.status?.timings?.leaseDuration?.milliseconds ?? 10_000;
@@ -75,7 +75,7 @@ export class NodeLrm {
     this.#lease = lease;
     const gate = new StartGate({ client, namespace, node, lease, clock, members: options.members, leaseMs });
     this.permit = this.#permitOf(gate, guests);
-    const strays = strayCare(options, lease);
+    const strays = straySupervisor(options, lease);
     this.#strays = strays;
     const back = storeReturn(options);
     const others = new OthersQuorum({ client, namespace, node, clock, answers: options.corosyncAnswers });
@@ -87,15 +87,15 @@ export class NodeLrm {
       work: this.#work,
       bootOrder: new BootFile(options.host),
       startBar: startBar(options),
-      look: async () => this.#observed(look()),
+      observe: async () => this.#observed(observe()),
       relist: async () => {
         await gate.begin();
         await caches.relist();
       },
-      mayGoOn: (since) => back.mayGoOn(since),
-      isReplaced: (isNewLoss) => others.goesOnWithoutThisHost(isNewLoss),
+      mayResume: (since) => back.mayResume(since),
+      isReplaced: (isNewLoss) => others.continuesWithoutThisHost(isNewLoss),
       endStrays: (found, expire) =>
-        strays.look(
+        strays.reconcile(
           found.filter((name) => !moves?.has(name)),
           expire,
         ),
@@ -156,7 +156,7 @@ export class NodeLrm {
 
   /** When the newest successful renewal of the node's Lease was sent, on the clock's elapsedMs. Undefined while it is not held. */
   get renewedAt(): number | undefined {
-    const { holder, renewedAt } = this.#lease.sight;
+    const { holder, renewedAt } = this.#lease.observation;
     return holder === "self" ? renewedAt : undefined;
   }
 
@@ -191,18 +191,18 @@ function startBar({ host, caches }: NodeLrmOptions): NonNullable<LrmOptions["sta
   return { set: (names) => bar.set(unitsOf(names)), lift: (names) => bar.lift(unitsOf(names)) };
 }
 
-function strayCare(
+function straySupervisor(
   { client, clock, log, node, namespace, caches, owner, events }: NodeLrmOptions,
   lease: NodeLease,
-): StrayCare {
-  return new StrayCare({
+): StraySupervisor {
+  return new StraySupervisor({
     node,
     clock,
     log,
     read: (name) => client.get(HA_RESOURCES, { namespace, name }),
     isPresent: async () => {
       await lease.read();
-      const { word, wentBackSince } = lease.sight;
+      const { word, wentBackSince } = lease.observation;
       return wentBackSince === undefined && word !== "missing";
     },
     end: (name, stop) => owner.stop(name, { timeoutSeconds: 0 }, stop),

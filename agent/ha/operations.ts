@@ -22,7 +22,7 @@ export function operationsOf(parts: OperationsParts, shutdowns: SelfShutdowns): 
     caches.resource(guest) === undefined && isOnDemand(caches.guest(guest)?.spec.runStrategy ?? "Unset");
   const hasShutDown = async (guest: string) => {
     if (!shutdowns.ranIntoMove(guest)) return false;
-    await guests.look().catch(() => undefined);
+    await guests.observe().catch(() => undefined);
     return guests.running(guest) === false;
   };
 

@@ -7,7 +7,7 @@ import {
 } from "../../crds/index.ts";
 import { type KubeApi, LEASES, type Lease, leaseHolder } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./step/index.ts";
+import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./step/index.ts";
 
 export interface OthersQuorumOptions {
   readonly client: Pick<KubeApi, "list">;
@@ -28,10 +28,10 @@ export class OthersQuorum {
   }
 
   /** @param isNewLoss this host had quorum since the last call, so the waits restart. @throws ApiError */
-  async goesOnWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
+  async continuesWithoutThisHost(isNewLoss: boolean): Promise<boolean> {
     const { client, namespace, node, clock, answers } = this.#options;
     const { items } = await client.list(LEASES, { namespace });
-    this.#known = hearPeers(isNewLoss ? undefined : this.#known, wordsIn(items, node), clock.elapsedMs());
+    this.#known = observePeers(isNewLoss ? undefined : this.#known, wordsIn(items, node), clock.elapsedMs());
     return isReplaced(this.#known, answers());
   }
 }

@@ -27,11 +27,11 @@ interface Means {
 }
 
 /** They are tried for this long. Then the host goes down without them. */
-const OWED_MS = 15_000;
+const PENDING_MS = 15_000;
 
 export class ShutdownEnd {
   readonly #options: ShutdownEndOptions;
-  readonly #owed = new Set<Debt>();
+  readonly #pending = new Set<Debt>();
   #exitedAt: number | undefined;
   #barred: readonly string[] | undefined;
 
@@ -46,7 +46,7 @@ export class ShutdownEnd {
 
   get isOver(): boolean {
     if (this.#exitedAt === undefined) return false;
-    return this.#owed.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > OWED_MS;
+    return this.#pending.size === 0 || this.#options.clock.elapsedMs() - this.#exitedAt > PENDING_MS;
   }
 
   /** The guests that cannot start on this host without its agent. */
@@ -59,17 +59,17 @@ export class ShutdownEnd {
   }
 
   owe(debt: Debt): void {
-    this.#owed.add(debt);
+    this.#pending.add(debt);
   }
 
   paid(debt: Debt): void {
-    this.#owed.delete(debt);
+    this.#pending.delete(debt);
   }
 
   async pay(means: Means): Promise<void> {
-    if (this.#owed.has("disarmWatchdog")) await means.disarm();
-    if (this.#owed.has("releaseLease")) await means.release();
-    if (this.#owed.has("vacate")) await this.#vacate(means);
+    if (this.#pending.has("disarmWatchdog")) await means.disarm();
+    if (this.#pending.has("releaseLease")) await means.release();
+    if (this.#pending.has("vacate")) await this.#vacate(means);
   }
 
   async liftBar(guestsUnderHa: readonly string[]): Promise<void> {

@@ -6,7 +6,7 @@ import { type KubeApi, LEASES, type Lease, UnreachableError } from "../../kube/i
 import { ManualClock } from "../../kube/testing/index.ts";
 import { StartRefused } from "../guests/index.ts";
 import { StartGate } from "./start-gate.ts";
-import { StrayCare } from "./stray-care.ts";
+import { StraySupervisor } from "./stray-supervisor.ts";
 import { WorkTable } from "./work.ts";
 
 const lease = (node: string, holder: string, guests: string): Lease => ({
@@ -199,7 +199,7 @@ describe("work that may not be done at present", () => {
 describe("the care for strays", () => {
   const armed = { nodeName: "n2", result: { uid: "u1", outcome: "Ok", nodeName: "n2", armed: true } } as const;
 
-  class Care {
+  class Supervised {
     readonly clock = new ManualClock();
     readonly ended: string[] = [];
     readonly told: string[] = [];
@@ -207,7 +207,7 @@ describe("the care for strays", () => {
     status: Partial<NonNullable<HAResource["status"]>> = { ...armed } as never;
     present = true;
     fails = false;
-    readonly #care = new StrayCare({
+    readonly #supervisor = new StraySupervisor({
       node: "n1",
       clock: this.clock,
       log: pino({ level: "silent" }),
@@ -222,7 +222,7 @@ describe("the care for strays", () => {
 
     async rounds(seconds: number): Promise<this> {
       for (let i = 0; i < seconds; i += 1) {
-        this.#care.look(["web"], async (why) => void this.expired.push(why));
+        this.#supervisor.reconcile(["web"], async (why) => void this.expired.push(why));
         await this.clock.advance(1_000);
       }
       return this;
@@ -230,27 +230,27 @@ describe("the care for strays", () => {
   }
 
   it("ends one that another node runs under an armed watchdog", async () => {
-    const care = await new Care().rounds(1);
-    assert.deepEqual(care.ended, ["web"]);
-    assert.deepEqual(care.told, ["web n2 ended"]);
+    const supervisor = await new Supervised().rounds(1);
+    assert.deepEqual(supervisor.ended, ["web"]);
+    assert.deepEqual(supervisor.told, ["web n2 ended"]);
   });
 
   it("leaves alone one that may be the only one there is", async () => {
-    const care = new Care();
-    care.status = { ...armed, result: { ...armed.result, armed: false } } as never;
-    await care.rounds(5);
-    care.status = { ...armed } as never;
-    care.present = false;
-    await care.rounds(100);
-    assert.deepEqual([care.ended, care.told, care.expired], [[], [], []]);
+    const supervisor = new Supervised();
+    supervisor.status = { ...armed, result: { ...armed.result, armed: false } } as never;
+    await supervisor.rounds(5);
+    supervisor.status = { ...armed } as never;
+    supervisor.present = false;
+    await supervisor.rounds(100);
+    assert.deepEqual([supervisor.ended, supervisor.told, supervisor.expired], [[], [], []]);
   });
 
   it("leaves one that can't be ended to the watchdog, a minute later", async () => {
-    const care = new Care();
-    care.fails = true;
-    await care.rounds(50);
-    assert.deepEqual(care.expired, []);
-    await care.rounds(20);
-    assert.match(care.expired[0] ?? "", /"web" runs on n2 too/);
+    const supervisor = new Supervised();
+    supervisor.fails = true;
+    await supervisor.rounds(50);
+    assert.deepEqual(supervisor.expired, []);
+    await supervisor.rounds(20);
+    assert.match(supervisor.expired[0] ?? "", /"web" runs on n2 too/);
   });
 });

@@ -16,7 +16,7 @@ export interface StoreReturnOptions {
   readonly condition: () => ReturnFacts["condition"] | undefined;
 }
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 /** Finds out when the agent may go on after the store went back in time. */
 export class StoreReturn {
@@ -24,7 +24,7 @@ export class StoreReturn {
   #since: string | undefined;
   #sawTrue = false;
   #beatsThen: ReadonlyMap<string, string> = new Map();
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #polledAt = Number.NEGATIVE_INFINITY;
   #said: string | undefined;
 
   constructor(options: StoreReturnOptions) {
@@ -32,14 +32,14 @@ export class StoreReturn {
   }
 
   /** @param since when this agent noticed it, as in its Lease. @throws ApiError */
-  async mayGoOn(since: string): Promise<boolean> {
+  async mayResume(since: string): Promise<boolean> {
     const { client, namespace, clock, log, members, condition } = this.#options;
     const isNew = since !== this.#since;
     const shown = condition();
     this.#sawTrue = (!isNew && this.#sawTrue) || shown?.status === "True";
     const now = clock.elapsedMs();
-    if (!isNew && now - this.#lookedAt < LOOK_MS) return false;
-    this.#lookedAt = now;
+    if (!isNew && now - this.#polledAt < POLL_MS) return false;
+    this.#polledAt = now;
     const beats = new Map(
       (await readNodeLeases(client, namespace)).flatMap(({ node, beat }) =>
         beat === undefined ? [] : [[node, formatBeat(beat)] as const],

@@ -10,20 +10,20 @@ import {
   wantsMaintenance,
 } from "../../crds/index.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight, Quorum } from "../corosync/index.ts";
+import type { CorosyncObserver, Quorum } from "../corosync/index.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import type { Membership } from "../membership/index.ts";
 import type { LiveMoves } from "../migration/index.ts";
 import type { ShutdownWatch } from "../shutdown/index.ts";
-import type { KeeperCare } from "../watchdog/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { boundHere, commanded, guestsHere } from "./guests.ts";
 import type { LrmSurroundings } from "./lrm.ts";
 
 export interface SurroundingsParts {
   readonly node: string;
   readonly caches: NodeCaches;
-  readonly corosync: CorosyncSight;
-  readonly keeper: KeeperCare;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
   readonly moves?: LiveMoves | undefined;
   readonly shutdown: ShutdownWatch;

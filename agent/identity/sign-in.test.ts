@@ -30,11 +30,11 @@ test("the log says it when it begins and once a day, and what to do; a replaced 
   };
   const pass = async (hours: number, held: typeof certificate | undefined = certificate) => {
     for (let hour = 0; hour < hours; hour += 1) {
-      watch.look(held);
+      watch.check(held);
       await clock.advance(3_600_000);
     }
   };
-  watch.look(undefined);
+  watch.check(undefined);
   await pass(72);
   assert.deepEqual(
     lines.map(({ reason }) => reason),

@@ -42,7 +42,7 @@ export class SignInWatch {
   }
 
   /** To be called often. */
-  look(certificate: ClientCertificate | undefined): void {
+  check(certificate: ClientCertificate | undefined): void {
     if (certificate === undefined) return;
     const { reason, message } = signInBy(certificate, this.#clock.wallMs());
     const now = this.#clock.elapsedMs();

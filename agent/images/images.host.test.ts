@@ -94,7 +94,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
     let image: GuestImage | undefined;
     const isSo = async () => {
       if (reason === "Downloading") skippedMs += 5_000;
-      await Promise.all([n1, n2].map(({ images }) => images.look(signal)));
+      await Promise.all([n1, n2].map(({ images }) => images.reconcile(signal)));
       image = await admin.get(GUEST_IMAGES, { namespace, name });
       const ready = findCondition(image, "Ready");
       return (
@@ -316,7 +316,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
   it("unused images go after a while; an upload stays as long as its object", async () => {
     const passes = async () => {
       for (const ms of [60_000, 600_000, 0]) {
-        await n1.images.look(signal);
+        await n1.images.reconcile(signal);
         skippedMs += ms;
       }
       return (await n1.host.folders.list(STORE)).map((name) => name.split(".")[0]?.replace("-", ":")).sort();

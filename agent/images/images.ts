@@ -88,7 +88,7 @@ export class Images {
   }
 
   /** Fetches what this node needs, writes its entries, and removes what is unused. Waits for no download. */
-  async look(signal: AbortSignal): Promise<void> {
+  async reconcile(signal: AbortSignal): Promise<void> {
     const { node, namespace, clock, guests } = this.#options;
     this.#cache.start().catch(() => undefined);
     if (!this.#cache.synced) return;

@@ -81,7 +81,7 @@ export class Imports {
       job.onProgress({ state: "Downloading", message: "it is being uploaded" });
       const watch = async () => {
         if ((await this.#store.sizeOf(path)) > MAX_FILE_BYTES) throw tooLarge("file");
-        await this.#store.requireRoom(0);
+        await this.#store.requireFreeSpace(0);
       };
       await this.#watched(job, watch, (signal) => this.#write(data, path, signal));
       job.onProgress(CONVERTING);
@@ -98,8 +98,10 @@ export class Imports {
   copy(job: Import, file: string): Promise<void> {
     return this.#import(job, "copy", async (path) => {
       const args = ["--remove-destination", "--sparse=always", "--reflink=auto", "--", file, path];
-      const room = () => this.#store.requireRoom(0);
-      await this.#watched(job, room, (signal) => this.#host.run("cp", args, { timeoutMs: LONG_TIMEOUT_MS, signal }));
+      const checkSpace = () => this.#store.requireFreeSpace(0);
+      await this.#watched(job, checkSpace, (signal) =>
+        this.#host.run("cp", args, { timeoutMs: LONG_TIMEOUT_MS, signal }),
+      );
       await this.#store.give(path);
     });
   }
@@ -111,12 +113,12 @@ export class Imports {
   ): Promise<void> {
     const folder = await this.#store.begin(job.key);
     try {
-      const room = () => this.#store.requireRoom(0);
-      await room();
+      const checkSpace = () => this.#store.requireFreeSpace(0);
+      await checkSpace();
       await fill(`${folder}/source`);
       const convert = (signal: AbortSignal) => this.#converter.toRaw(folder, `${folder}/source`, signal);
-      const { file, format } = await this.#watched(job, room, convert);
-      await room();
+      const { file, format } = await this.#watched(job, checkSpace, convert);
+      await checkSpace();
       await this.#store.finish(job.key, file, format);
     } catch (error) {
       // What a broken or aborted download has brought stays, to be resumed.
@@ -129,7 +131,7 @@ export class Imports {
   async #watchDownload(job: Import, path: string): Promise<void> {
     const [bytes, length] = [await this.#store.sizeOf(path), await this.#downloads.lengthOf(path)];
     if (bytes > MAX_FILE_BYTES) throw tooLarge("file");
-    await this.#store.requireRoom(Math.max(0, (length ?? 0) - bytes));
+    await this.#store.requireFreeSpace(Math.max(0, (length ?? 0) - bytes));
     const progress = length ? { progress: Math.min(100, Math.floor((100 * bytes) / length)) } : {};
     const message = `${inUnits(bytes)}${length ? ` of ${inUnits(length)}` : ""} are downloaded`;
     job.onProgress({ state: "Downloading", ...progress, message });

@@ -100,7 +100,7 @@ export class ImageStore {
    * a smaller file system.
    * @throws QuorateError NoSpace
    */
-  async requireRoom(bytes: number): Promise<void> {
+  async requireFreeSpace(bytes: number): Promise<void> {
     const answer = await this.#run("stat", "-f", "-c", "%S %a %b", "--", PATHS.imageStore);
     const [block = 0, free = 0, all = 0] = answer.split(" ").map(Number);
     const reserve = Math.min(2 * GIB, (all * block) / 10);

@@ -23,7 +23,7 @@ import { type GuestLocks, KeyedMutex, watchOf, writeStatus } from "../runtime/in
 import type { StorageChange, Storages } from "../storage/index.ts";
 import { diskReports, missingDisks, withHandover } from "./disk-reports.ts";
 import { removeDisks } from "./removal.ts";
-import { StorageSight } from "./storage-sight.ts";
+import { StorageObserver } from "./storage-observer.ts";
 
 export interface InventoryOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "host" | "client" | "clock" | "log" | "random"> {
@@ -59,7 +59,7 @@ const storageFree = gauge("quorate_storage_free_bytes", "Room that is left on ea
 export class Inventory {
   readonly #options: InventoryOptions;
   readonly #object: WatchCache<DiskInventory>;
-  readonly #sights = new Map<string, StorageSight>();
+  readonly #observers = new Map<string, StorageObserver>();
   readonly #turns = new KeyedMutex();
   /** Vmids with changes that are not reported yet. */
   readonly #advanced = new Set<number>();
@@ -82,7 +82,7 @@ export class Inventory {
 
   /** The local storages, as they are reported. */
   get storages(): StorageReport[] {
-    return [...this.#sights.values()].map(({ report }) => report);
+    return [...this.#observers.values()].map(({ report }) => report);
   }
 
   /** What is known here of a guest, without a new read. */
@@ -91,7 +91,7 @@ export class Inventory {
   }
 
   /** Reports what is due, and removes what a person wants removed. Called about once a second. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { caches, clock, members } = this.#options;
     if (!caches.continues() || (caches.cluster()?.spec.storages ?? []).length === 0) return;
     this.#object.start().catch(() => undefined);
@@ -100,16 +100,17 @@ export class Inventory {
     this.#heedRestore();
     const isLate = this.#advanced.size > 0 && (now - this.#reportedAt >= ADVANCE_MS || this.#isAwaited(now));
     const isLost = this.#object.synced && this.#stored()?.status === undefined;
-    if (this.#isUrgent || isLate || isLost || this.#local().some(({ sight }) => sight.isCheckDue)) await this.#report();
-    const wishes = this.#stored()?.spec.remove ?? [];
-    if (wishes.length === 0 || now < this.#removeAt) return;
+    if (this.#isUrgent || isLate || isLost || this.#local().some(({ observer }) => observer.isCheckDue))
+      await this.#report();
+    const requests = this.#stored()?.spec.remove ?? [];
+    if (requests.length === 0 || now < this.#removeAt) return;
     // A command on a failed pool could hold up the reports.
-    const reachable = this.#disks.filter(({ storageName }) => this.#sights.get(storageName)?.isWell);
+    const reachable = this.#disks.filter(({ storageName }) => this.#observers.get(storageName)?.isWell);
     this.#removeAt = now + REMOVE_AGAIN_MS;
-    await removeDisks(wishes, reachable, this.#fulfilled, this.#options);
+    await removeDisks(requests, reachable, this.#fulfilled, this.#options);
   }
 
-  /** Reports all changes so far. If the API server is away, `look` does that later. */
+  /** Reports all changes so far. If the API server is away, `reconcile` does that later. */
   async flush(): Promise<void> {
     this.#isUrgent = true;
     await this.#report().catch((error: unknown) =>
@@ -124,10 +125,10 @@ export class Inventory {
   async dataOf(guest: Guest, storageNames: readonly string[]): Promise<NodeData | undefined> {
     const { caches, clock, node } = this.#options;
     const used = this.#local().filter(({ name }) => storageNames.includes(name));
-    for (const { sight } of used) sight.changed(guest.status?.vmid);
-    await Promise.all(used.map(({ sight, driver }) => sight.read(driver, true)));
+    for (const { observer } of used) observer.changed(guest.status?.vmid);
+    await Promise.all(used.map(({ observer, driver }) => observer.read(driver, true)));
     const cluster = caches.cluster();
-    if (cluster === undefined || used.some(({ sight }) => !sight.isWell && sight.state === "Available"))
+    if (cluster === undefined || used.some(({ observer }) => !observer.isWell && observer.state === "Available"))
       return undefined;
     const inventories = [
       { metadata: { name: node }, status: { storages: this.storages, disks: await this.#reports([guest]) } },
@@ -149,9 +150,9 @@ export class Inventory {
   }
 
   #changed({ storage, vmid, snapshots }: StorageChange): void {
-    this.#sights.get(storage)?.changed(vmid);
+    this.#observers.get(storage)?.changed(vmid);
     if (vmid === undefined || snapshots === undefined) {
-      this.#sights.get(storage)?.branchesChanged();
+      this.#observers.get(storage)?.branchesChanged();
       this.#isUrgent = true;
       return;
     }
@@ -184,18 +185,18 @@ export class Inventory {
     const local = (caches.cluster()?.spec.storages ?? []).flatMap(({ name }) => {
       const driver = storages.of(name);
       if (driver === undefined || driver.shared) return [];
-      const sight = this.#sights.get(name) ?? new StorageSight(name, clock);
-      this.#sights.set(name, sight);
-      return [{ name, driver, sight }];
+      const observer = this.#observers.get(name) ?? new StorageObserver(name, clock);
+      this.#observers.set(name, observer);
+      return [{ name, driver, observer }];
     });
-    for (const [storage, { state, freeBytes }] of this.#sights) {
+    for (const [storage, { state, freeBytes }] of this.#observers) {
       const labels = { namespace: this.#options.namespace, storage };
       const isLocal = local.some(({ name }) => name === storage);
       if (isLocal && freeBytes !== undefined && state !== "Missing") storageFree.set(labels, freeBytes);
       else storageFree.remove(labels);
       if (isLocal) storageAvailable.set(labels, state === "Available" ? 1 : 0);
       else {
-        this.#sights.delete(storage);
+        this.#observers.delete(storage);
         storageAvailable.remove(labels);
       }
     }
@@ -210,7 +211,7 @@ export class Inventory {
       this.#isUrgent = false;
       if (isAll) this.#advanced.clear();
       try {
-        await Promise.all(this.#local().map(({ sight, driver }) => sight.read(driver, false)));
+        await Promise.all(this.#local().map(({ observer, driver }) => observer.read(driver, false)));
         const disks = await this.#reports(caches.guests());
         // A check of the pools must not turn into a report of each copy that has advanced.
         const isSame = this.#stored()?.status !== undefined && roles(disks) === roles(this.#disks);
@@ -226,22 +227,22 @@ export class Inventory {
   }
 
   async #reports(guests: readonly Guest[]): Promise<DiskReport[]> {
-    const sights = [...this.#sights];
+    const observers = [...this.#observers];
     const byVmid = new Map(guests.map((guest) => [guest.status?.vmid, guest]));
-    const held = sights.flatMap(([storageName, { volumes }]) =>
+    const held = observers.flatMap(([storageName, { volumes }]) =>
       [...volumes.values()].flat().map((state) => ({ storageName, state })),
     );
     const missing = guests.flatMap((guest) =>
       missingDisks(guest, this.#options.node, (storage, volume) => {
-        const sight = this.#sights.get(storage);
+        const observer = this.#observers.get(storage);
         return (
-          sight?.isWell !== true ||
-          (sight.volumes.get(guest.status?.vmid ?? 0) ?? []).some(({ id }) => id.volume === volume)
+          observer?.isWell !== true ||
+          (observer.volumes.get(guest.status?.vmid ?? 0) ?? []).some(({ id }) => id.volume === volume)
         );
       }),
     );
-    const branches = sights.flatMap(([, sight]) => sight.branches);
-    const branchNames = sights.flatMap(([, sight]) => sight.branchNames);
+    const branches = observers.flatMap(([, observer]) => observer.branches);
+    const branchNames = observers.flatMap(([, observer]) => observer.branchNames);
     const found: DiskReport[] = [];
     for (const [vmid, all] of Map.groupBy(held, ({ state }) => state.id.vmid)) {
       const guest = byVmid.get(vmid);

@@ -19,16 +19,16 @@ interface RemovalParts {
  * @param fulfilled the wishes that were carried out. They cost nothing more, until a disk of theirs shows up or their object is read anew.
  */
 export async function removeDisks(
-  wishes: readonly DiskRemoval[],
+  requests: readonly DiskRemoval[],
   disks: readonly DiskReport[],
   fulfilled: WeakSet<DiskRemoval>,
   parts: RemovalParts,
 ): Promise<void> {
   const { caches, storages, log, isInUse, forget } = parts;
-  for (const wish of wishes) {
-    const { vmid, uid } = wish;
+  for (const request of requests) {
+    const { vmid, uid } = request;
     const doomed = disks.filter((disk) => disk.vmid === vmid && disk.uid === uid && disk.role !== "Missing");
-    if (!caches.readable || (doomed.length === 0 && fulfilled.has(wish))) continue;
+    if (!caches.readable || (doomed.length === 0 && fulfilled.has(request))) continue;
     if (caches.guests().some(({ spec, status }) => (status?.vmid ?? spec.vmid) === vmid) || (await isInUse(vmid)))
       continue;
     for (const storageName of new Set(doomed.map((disk) => disk.storageName))) {
@@ -40,8 +40,8 @@ export async function removeDisks(
       for (const { id, guest } of await driver.list())
         if (id.vmid === vmid && guest === uid) await driver.destroy?.(id);
     }
-    await forget(wish);
-    fulfilled.add(wish);
+    await forget(request);
+    fulfilled.add(request);
     if (doomed.length > 0) log.warn({ vmid, uid }, "the disks of a removed guest are destroyed");
   }
 }

@@ -8,12 +8,12 @@ import {
   applyConfig,
   CONF_PATH,
   type CorosyncStatus,
-  careForCorosync,
   hasForeignConf,
   needOnlyMajority,
   type Quorum,
   replaceKey,
   startCorosync,
+  superviseCorosync,
   whileCorosyncIsStopped,
   wipeCorosync,
 } from "../corosync/index.ts";
@@ -100,7 +100,7 @@ export async function followConfig(
   const loadTime = rfc3339(clock.wallMs());
   const loaded = { configVersion: published.version, outcome: "Loaded", message: "", loadTime } as const;
   if (runsAlready(input, published.version) && (await isOnDisk(host, published.conf, authkey))) {
-    await careForCorosync(host);
+    await superviseCorosync(host);
     if (await needOnlyMajority(host, quorum))
       log.warn("corosync needed more votes than the majority, and was told to recount");
     return loaded;

@@ -6,7 +6,7 @@ import { AUTHKEY_PATH } from "../corosync/index.ts";
 import type { Host } from "../host/index.ts";
 
 /** What `ClusterNode.status.corosync` says of the key. */
-export type KeyNews = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
+export type KeyStatus = Pick<CorosyncStatus, "keyFingerprint" | "keyRevision" | "sealedKey">;
 
 export interface KeyReportOptions {
   readonly host: Host;
@@ -29,7 +29,7 @@ export class KeyReport {
     this.#options = options;
   }
 
-  async look(): Promise<KeyNews> {
+  async observe(): Promise<KeyStatus> {
     const { host, namespace, recipient, revision, log } = this.#options;
     // Asked before the file is read: it says which order the file follows.
     const keyRevision = revision();

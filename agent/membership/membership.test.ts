@@ -6,11 +6,11 @@ import { nextKeyOf, type WantedKey } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/index.ts";
 import type { NodeCaches } from "../caches.ts";
-import { AUTHKEY_PATH, CONF_PATH, type CorosyncSight, startCorosync } from "../corosync/index.ts";
+import { AUTHKEY_PATH, CONF_PATH, type CorosyncObserver, startCorosync } from "../corosync/index.ts";
 import { sampleConf } from "../corosync/testing/recorded.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
-import type { KeeperCare } from "../watchdog/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
 import { CorosyncKey } from "./corosync-key.ts";
 import { KeyReport } from "./key-report.ts";
 import { Membership } from "./membership.ts";
@@ -38,7 +38,7 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
   const running = { configVersion: 4, configuredNodes: [1] };
   const votes = { expected: 1, highestExpected: 1, total: 1, needed: 1 };
   const quorum = { state: "Running", nodeId: 1, quorate: true, votes };
-  const corosync = { quorum, status: { running } } as unknown as CorosyncSight;
+  const corosync = { quorum, status: { running } } as unknown as CorosyncObserver;
   const entries = { lab: OLD.toString("base64"), [nextKeyOf("lab")]: NEW.toString("base64") };
   const client = { get: async () => ({ metadata: {}, data: entries }) } as unknown as KubeApi;
   const clock = new ManualClock();
@@ -50,22 +50,22 @@ test("while a key is rotated, a member replaces the file, reloads nothing, and r
     log,
     caches,
     corosync,
-    keeper: {} as KeeperCare,
+    keeper: {} as KeeperSupervisor,
     guests: {} as GuestWatch,
     key: new CorosyncKey({ client, clock, namespace: "lab" }),
   });
   const revision = () => membership.keyRevision;
   const report = new KeyReport({ host, log, namespace: "lab", recipient: () => undefined, revision });
-  assert.deepEqual(await report.look(), { keyFingerprint: oldPrint });
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint });
 
   await membership.follow();
-  assert.deepEqual(await report.look(), { keyFingerprint: oldPrint, keyRevision: 1 });
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 1 });
   key = { fingerprint: newPrint, revision: 2, replaces: oldPrint };
-  assert.deepEqual(await report.look(), { keyFingerprint: oldPrint, keyRevision: 1 }, "it has not followed it yet");
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 1 }, "it has not followed it yet");
   await membership.follow();
-  assert.deepEqual(await report.look(), { keyFingerprint: newPrint, keyRevision: 2 });
+  assert.deepEqual(await report.observe(), { keyFingerprint: newPrint, keyRevision: 2 });
   key = { fingerprint: oldPrint, revision: 3, replaces: newPrint };
   await membership.follow();
-  assert.deepEqual(await report.look(), { keyFingerprint: oldPrint, keyRevision: 3 });
+  assert.deepEqual(await report.observe(), { keyFingerprint: oldPrint, keyRevision: 3 });
   assert.deepEqual(host.commands.slice(before), []);
 });

@@ -3,11 +3,11 @@ import type { Clock } from "../../lib/clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
 import type { GuestWatch } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { Recheck } from "../runtime/index.ts";
-import type { KeeperCare } from "../watchdog/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
 import type { CorosyncKey } from "./corosync-key.ts";
 import { followConfig, readPublished } from "./follow-config.ts";
 import { isToLeave } from "./leave.ts";
@@ -18,8 +18,8 @@ export interface MembershipOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly caches: NodeCaches;
-  readonly corosync: CorosyncSight;
-  readonly keeper: KeeperCare;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
   readonly guests: GuestWatch;
   readonly key: CorosyncKey;
 }
@@ -73,7 +73,7 @@ export class Membership {
     const runs = [running?.configVersion, running?.configuredNodes];
     const what = JSON.stringify([published, nodeId, leave, says, runs]);
     if (authkey !== undefined && !this.#loaded.isDue(what)) return;
-    const replacesForeign = decidedOf(self) === "BeginAnew";
+    const replacesForeign = decidedOf(self) === "StartAsNew";
     const input = { published, authkey, nodeId, quorum, running, leave, replacesForeign };
     const load = await followConfig(host, input, clock, log);
     if (load?.outcome === "Loaded") this.#loaded.confirm(what);
@@ -98,7 +98,7 @@ export class Membership {
    */
   async #prepareToLeave(): Promise<void> {
     const { guests, keeper, node } = this.#options;
-    await guests.look();
+    await guests.observe();
     const here = guests.here();
     if (here.length > 0) {
       throw new QuorateError(

@@ -57,16 +57,16 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
 
   /** Asks the nodes every 50 ms, for as long as the work takes and a second more. @returns all answers that were not as the first */
   async function watched(nodes: readonly RingNode[], work: () => Promise<void>): Promise<string[]> {
-    const look = async (node: RingNode) => {
+    const poll = async (node: RingNode) => {
       const quorum = await ask(node);
       return quorum.state === "Running" ? `${quorum.quorate} ${quorum.ringId}` : quorum.state;
     };
     const others: string[] = [];
     let isOver = false;
     const watches = nodes.map(async (node) => {
-      const first = await look(node);
+      const first = await poll(node);
       while (!isOver) {
-        const now = await look(node);
+        const now = await poll(node);
         if (now !== first) others.push(`n${node.id}: ${first}, then ${now}`);
         await systemClock.sleep(50);
       }

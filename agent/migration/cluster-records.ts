@@ -24,7 +24,7 @@ import type { Limits, Move } from "./types.ts";
 export interface ClusterRecordsOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock">,
     Pick<Records, "announce"> {
-  readonly guests: Pick<GuestWatch, "look" | "running" | "mayArrive">;
+  readonly guests: Pick<GuestWatch, "observe" | "running" | "mayArrive">;
   readonly caches: Pick<NodeCaches, "continues" | "guest">;
   /** From a cache. */
   readonly migration: (uid: string) => Migration | undefined;
@@ -41,7 +41,7 @@ export function clusterRecords(options: ClusterRecordsOptions): Records {
   const { namespace, client, caches, announce, guests } = options;
   return {
     announce,
-    refresh: () => guests.look(),
+    refresh: () => guests.observe(),
     hasProcess: (name) => guests.running(name) !== false,
     mayArrive: (guest) => guests.mayArrive(guest),
     guest: (name) => caches.guest(name),

@@ -13,8 +13,8 @@ export interface LiveMovesOptions extends MoveParts {
 }
 
 /** The pause between two looks at a mark doubles from the first to the last. */
-const FIRST_LOOK_MS = 125;
-const LAST_LOOK_MS = 1_000;
+const FIRST_POLL_MS = 125;
+const LAST_POLL_MS = 1_000;
 
 /** The live migrations from and to this node. */
 export class LiveMoves {
@@ -60,7 +60,7 @@ export class LiveMoves {
     const recorded = new AbortController();
     this.#recorded.set(mark, recorded);
     let [said, isWoken] = ["", false];
-    for (let pause = FIRST_LOOK_MS; ; pause = Math.min(2 * pause, LAST_LOOK_MS)) {
+    for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, LAST_POLL_MS)) {
       const signals = [this.#signal, isWoken ? undefined : recorded.signal].filter((signal) => signal !== undefined);
       await clock.sleep(pause, AbortSignal.any(signals)).catch(() => undefined);
       isWoken = recorded.signal.aborted;
@@ -89,7 +89,7 @@ export class LiveMoves {
 
   /** Waits until the guest has no mark on this host. */
   async settled(guest: string, signal: AbortSignal): Promise<void> {
-    while (this.has(guest)) await this.#parts.clock.sleep(FIRST_LOOK_MS, signal);
+    while (this.has(guest)) await this.#parts.clock.sleep(FIRST_POLL_MS, signal);
   }
 
   async #answer(from: string, message: unknown): Promise<void> {

@@ -44,7 +44,7 @@ export class Contact {
     this.#askAt = 0;
   }
 
-  look(peer: ClusterPeer): void {
+  reconcile(peer: ClusterPeer): void {
     const { clock, caches } = this.#parts;
     const mirrors = this.#parts.mirrors().filter(({ spec }) => spec.peerName === this.#peer);
     const links = this.#links.of(this.#peer);

@@ -25,7 +25,7 @@ export class Endings {
     this.#tasks = new TaskRunner({ name: "mirror-endings", clock: parts.clock });
   }
 
-  look(): void {
+  reconcile(): void {
     const { caches, clock, node, mirror } = this.#parts;
     const here = caches.guests().filter(({ status }) => status?.nodeName === node && status.lastNodeName === node);
     for (const uid of this.#seen.keys()) if (!here.some(({ metadata }) => metadata.uid === uid)) this.#seen.delete(uid);

@@ -149,10 +149,10 @@ export class Exchange {
       if (!this.#heard.has(metadata.name) && !ended.includes(spec.id)) again = true;
       else await this.#record(mirror, running.includes(spec.id)).catch(failed(metadata.name));
     }
-    let room = MOST_GUESTS - before.length;
+    let remaining = MOST_GUESTS - before.length;
     for (const one of this.#heard.values()) {
       if (one.statement?.role !== "Primary" || before.some(({ metadata }) => metadata.name === one.name)) continue;
-      if (room-- > 0) await this.#create(one).catch(failed(one.name));
+      if (remaining-- > 0) await this.#create(one).catch(failed(one.name));
     }
     this.refusal = refusal;
     return again;

@@ -17,7 +17,7 @@ export interface Grant {
   readonly vmid: number;
   readonly volumes: readonly SizedVolume[];
   /** What the peer's other guests leave of `accept.room`. Undefined: there is no limit. */
-  readonly roomBytes: number | undefined;
+  readonly quotaBytes: number | undefined;
 }
 
 /** @throws QuorateError NotAccepted, NotStandby, StaleEpoch; TargetNotReady, while the controllers here have yet to answer */
@@ -58,5 +58,5 @@ export function grantOf(
   const used = mirrors
     .filter((other) => other !== mirror && other.spec.peerName === sender.peer && other.status?.role === "Standby")
     .reduce((sum, { status }) => sum + Math.max(0, ...(status?.nodes ?? []).map(({ bytes = 0 }) => bytes)), 0);
-  return { peer, mirror, vmid, volumes, roomBytes: room === undefined ? undefined : bytesOf(room) - used };
+  return { peer, mirror, vmid, volumes, quotaBytes: room === undefined ? undefined : bytesOf(room) - used };
 }

@@ -13,13 +13,13 @@ import { epochOn, forward } from "../replication/index.ts";
 import { writeStatus } from "../runtime/index.ts";
 import { type GuestVolume, ownerId, usableSet, volumeName } from "../storage/index.ts";
 import type { MirrorParts } from "./parts.ts";
+import { usedBy } from "./quota.ts";
 import { activate, type Held, heldOf, isOwn, recordEpoch, release } from "./roles.ts";
-import { usedBy } from "./room.ts";
 import { failureOf } from "./status.ts";
 import { isReleased, mirroredVolumes } from "./volumes.ts";
 
 /** Somebody may have changed a volume by hand. */
-const LOOK_EVERY_MS = 600_000;
+const POLL_MS = 600_000;
 const AT_ONCE = 4;
 
 /** Gives the volumes on this node the role and the epoch of their GuestMirror, forwards standby copies, and reports them in `status.nodes`. */
@@ -44,7 +44,7 @@ export class Holder {
   }
 
   /** Begins what is due. */
-  look(): void {
+  reconcile(): void {
     const { node, clock, peer } = this.#parts;
     const mirrors = this.#parts
       .mirrors()
@@ -59,7 +59,7 @@ export class Holder {
       const fingerprint = JSON.stringify([
         ...[metadata.uid, role, phase, epoch, vmid, nodeNames, guestUid, entry, this.#changes.get(vmid)],
         ...[status.volumes, peer(spec.peerName)?.metadata.generation],
-        ...[targets.map(({ key }) => this.#failures.get(key)), Math.floor(clock.elapsedMs() / LOOK_EVERY_MS)],
+        ...[targets.map(({ key }) => this.#failures.get(key)), Math.floor(clock.elapsedMs() / POLL_MS)],
       ]);
       if (this.#reconciles.running < AT_ONCE && this.#reconciles.isDue(metadata.name, fingerprint))
         this.#reconciles.start(metadata.name, fingerprint, (signal) => this.#reconcile(mirror, signal));

@@ -86,7 +86,7 @@ export class NodeMirrors {
       onSent: changed,
     });
     options.locks.addState((guest) => this.#stateOf(guest));
-    options.slots.subscribe(() => this.#tryTo(() => this.#mayAct() && this.#sender.look()));
+    options.slots.subscribe(() => this.#tryTo(() => this.#mayAct() && this.#sender.reconcile()));
     replication.serveMirrors({
       vmidOf: (uid) => this.#parts.mirrors().find((mirror) => volumeUidOf(mirror) === uid)?.status?.vmid,
       mayForward: (vmid, from) => this.#mayForward(vmid, from),
@@ -108,7 +108,7 @@ export class NodeMirrors {
       every("peers", () => this.#keepLinks()),
       every("mirrors", async () => {
         for (const cache of [this.#peers, this.#mirrors]) cache.start().catch(() => undefined);
-        this.#look();
+        this.#reconcile();
       }),
     ]);
     unsubscribe();
@@ -175,7 +175,7 @@ export class NodeMirrors {
     this.#isWoken = true;
     void this.#parts.clock.sleep(0).then(() => {
       this.#isWoken = false;
-      this.#tryTo(() => this.#look());
+      this.#tryTo(() => this.#reconcile());
     });
   }
 
@@ -187,18 +187,18 @@ export class NodeMirrors {
     }
   }
 
-  #look(): void {
+  #reconcile(): void {
     const { namespace, isInTouch, locks } = this.#parts;
     locks.refresh();
     const peers = this.#peers.list(namespace);
     for (const name of this.#contacts.keys()) if (this.#parts.peer(name) === undefined) this.#contacts.delete(name);
-    if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).look(peer);
+    if (isInTouch()) for (const peer of peers) this.#contactOf(peer.metadata.name).reconcile(peer);
     if (isInTouch()) this.#demotions.reconcile(this.#mayAct());
     // When all hosts shut down together, the last ones have no quorum.
-    if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.look();
+    if (this.#mayAct() || (isInTouch() && this.#parts.shutdown.requested)) this.#sender.reconcile();
     if (!this.#mayAct()) return;
-    this.#holder.look();
-    this.#endings.look();
+    this.#holder.reconcile();
+    this.#endings.reconcile();
   }
 
   /** Only a host that shuts down waits for the run. Otherwise a slow link would delay each restart of the guest. */

@@ -29,7 +29,7 @@ import {
 import { type Grant, grantOf, type Sender } from "./grant.ts";
 import type { Secured } from "./link/index.ts";
 import type { MirrorParts } from "./parts.ts";
-import { Room } from "./room.ts";
+import { Quota } from "./quota.ts";
 import { driverOf, isContainer, notAccepted, type SizedVolume, withVmid } from "./volumes.ts";
 
 /** A sender's first message. The connection serves this guest alone. */
@@ -47,7 +47,7 @@ export class Receiver {
   readonly #parts: MirrorParts;
   readonly #onChange: (vmid: number) => void;
   readonly #receives = new Map<string, Receive>();
-  readonly #room: Room;
+  readonly #quota: Quota;
   /** By vmid. */
   readonly #turns = new KeyedMutex();
   /** By vmid: what the last request has found, if that was a `describe`. */
@@ -57,7 +57,7 @@ export class Receiver {
   constructor(parts: MirrorParts, onChange: (vmid: number) => void) {
     this.#parts = parts;
     this.#onChange = onChange;
-    this.#room = new Room(parts);
+    this.#quota = new Quota(parts);
   }
 
   async serve({ peer, connection }: Secured): Promise<void> {
@@ -235,7 +235,7 @@ export class Receiver {
       mayReceive: allows,
       hasFileSystems: () => isContainer(grant.mirror),
       onChanged: () => this.#onChange(grant.vmid),
-      storage: () => this.#room.within(sender, grant, volume),
+      storage: () => this.#quota.within(sender, grant, volume),
       onKept: replication.onKept,
     };
   }

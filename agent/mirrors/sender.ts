@@ -77,7 +77,7 @@ export class Sender {
   }
 
   /** Begins the runs that are due, and ends those that are in the way of a handover. */
-  look(): void {
+  reconcile(): void {
     const { locks, slots } = this.#parts;
     const ours = this.#parts.mirrors().flatMap((mirror) => {
       const guest = this.#parts.guestOf(mirror);

@@ -16,7 +16,7 @@ const ranOn = (lastNodeName) => guest({ lastNodeName, hardware: { devices: [{ na
 function mediaWith(resolve, said = []) {
   return new GuestMedia({
     node: "n1",
-    images: { resolve, look: async () => {} },
+    images: { resolve, reconcile: async () => {} },
     seeds: { make: async () => "/seed", remove: async (name) => said.push(`removed ${name}`) },
     events: { event: ({ reason }) => said.push(reason) },
   });
@@ -45,7 +45,7 @@ test("a seed stays while its guest starts, runs or arrives, and goes once after 
     onChange: () => {},
   });
   const removed = async () => {
-    await media.look({ guests, owner: { busy: () => busy }, moves: { incoming: () => incoming } }, signal);
+    await media.reconcile({ guests, owner: { busy: () => busy }, moves: { incoming: () => incoming } }, signal);
     return said;
   };
   assert.deepEqual(await removed(), []);
@@ -53,10 +53,10 @@ test("a seed stays while its guest starts, runs or arrives, and goes once after 
   guests.settled("web1");
   [busy, processes] = [[], [["web1", { state: "Running" }]]];
   assert.deepEqual(await removed(), [], "the start has ended, and the host has not reported the process yet");
-  await guests.look();
+  await guests.observe();
   assert.deepEqual(await removed(), []);
   [incoming, processes] = [["web1"], []];
-  await guests.look();
+  await guests.observe();
   assert.deepEqual(await removed(), []);
   incoming = [];
   assert.deepEqual(await removed(), ["removed web1"]);

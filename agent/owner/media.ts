@@ -9,7 +9,7 @@ const RESOLVE_WITHIN_MS = 30_000;
 
 export interface MediaParts {
   readonly node: string;
-  readonly images: Pick<Images, "close" | "look" | "resolve">;
+  readonly images: Pick<Images, "close" | "reconcile" | "resolve">;
   readonly seeds: Pick<Seeds, "make" | "put" | "read" | "remove">;
   readonly events: Pick<EventRecorder, "event">;
 }
@@ -54,13 +54,13 @@ export class GuestMedia {
   }
 
   /** Fetches and removes images, and removes unused seeds. */
-  async look({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
+  async reconcile({ guests, owner, moves }: SeedUsers, signal: AbortSignal): Promise<void> {
     // A start ends before the host reports its process. `listed` covers that time.
     const active = () => [...owner.busy(), ...(moves?.incoming() ?? []), ...guests.listed().keys()];
     for (const name of active()) this.#seeded.add(name);
     for (const name of [...this.#seeded])
       if (!active().includes(name) && this.#seeded.delete(name)) await this.#parts.seeds.remove(name);
-    await this.#parts.images.look(signal);
+    await this.#parts.images.reconcile(signal);
   }
 
   close(): Promise<void> {

@@ -56,7 +56,7 @@ describe("what a host recognises of its guests", () => {
     const given: string[] = [];
     const made = owner(host, given);
     const adopted = guest("web", { node: "n2", uid: "u2", adoptedFrom: ["u1"] });
-    for (let look = 0; look < 3; look += 1) await made.recognise([adopted, guest("new")], []);
+    for (let pass = 0; pass < 3; pass += 1) await made.recognise([adopted, guest("new")], []);
     assert.deepEqual(given, ["u1 -> u2"]);
     await made.recognise([guest("web", { node: "n2", uid: "u3", adoptedFrom: ["u2", "u1"] })], []);
     assert.deepEqual(given, ["u1 -> u2", "u2,u1 -> u3"]);

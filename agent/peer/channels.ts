@@ -95,12 +95,12 @@ export class Channel {
 /** The connecting side. An agent that does not know channels refuses with `ProtocolError`. */
 export async function openChannel(
   connection: Connection,
-  wish: ChannelRequest,
+  requested: ChannelRequest,
   { limit, isInsecure }: { readonly limit?: Limit | undefined; readonly isInsecure?: boolean | undefined },
 ): Promise<Channel> {
   try {
-    const bare = isInsecure && wish.stream !== undefined;
-    await connection.send({ version: 2, op: "channel", ...wish, ...(bare && { bare }) });
+    const bare = isInsecure && requested.stream !== undefined;
+    await connection.send({ version: 2, op: "channel", ...requested, ...(bare && { bare }) });
     const answer = await nextAnswer(connection);
     if (!bare) return new Channel(connection, undefined, limit);
     const plain = await followInvitation(connection, answer);
@@ -127,8 +127,8 @@ export async function serveChannel(
 ): Promise<void> {
   const { peer, connection, plain } = from;
   if (handler === undefined) throw new QuorateError("NotSupported", "this agent receives no live migrations");
-  const { bare, ...wish } = request(message, "request");
-  const use = await handler(peer, wish);
+  const { bare, ...requested } = request(message, "request");
+  const use = await handler(peer, requested);
   const channel = new Channel(connection, bare ? await plain.inviteSocket(connection) : undefined);
   try {
     await connection.send({ ok: true, result: "ready" });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ClusterNode } from "../../crds/index.ts";
 import { ManualClock } from "../../kube/testing/manual-clock.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { Prechecks } from "./prechecks.ts";
 
@@ -23,7 +23,7 @@ function of(given: { members?: readonly string[]; running?: string; self?: objec
   } as unknown as NodeCaches;
   const running = given.running === undefined ? {} : { running: { clusterName: given.running } };
   const status = { quorum: { state: given.running ? "Running" : "Stopped" }, ...running };
-  const corosync = { status } as unknown as CorosyncSight;
+  const corosync = { status } as unknown as CorosyncObserver;
   let told = 0;
   const prechecks = new Prechecks({
     node: "n1",
@@ -43,15 +43,15 @@ const failing = ({ results }: Prechecks) => results?.filter(({ passed }) => !pas
 test("a host that is to join is held from its first report on, until all is known", async () => {
   using checks = of({});
   assert.deepEqual(failing(checks.prechecks), ["Ports"]);
-  await checks.prechecks.look();
-  await checks.prechecks.look();
+  await checks.prechecks.reconcile();
+  await checks.prechecks.reconcile();
   assert.deepEqual(failing(checks.prechecks), ["Ports"], "it has no addresses on the links yet");
   assert.deepEqual([checks.prechecks.results?.length, checks.told()], [5, 1], "told once");
 });
 
 test("a host that is to join a running cluster, and runs its corosync already, is refused", async () => {
   using checks = of({ members: ["n2"], running: "lab" });
-  await checks.prechecks.look();
+  await checks.prechecks.reconcile();
   assert.deepEqual(failing(checks.prechecks), ["ForeignCluster", "Ports"]);
 });
 
@@ -59,7 +59,7 @@ test("a host that is a member, leaves, or has lost only its published configurat
   const deleted = { metadata: { ...n1.metadata, deletionTimestamp: "2026-11-21T01:00:00Z" } };
   for (const given of [{ members: ["n1"] }, { self: deleted }, { running: "lab" }]) {
     using checks = of(given);
-    await checks.prechecks.look();
+    await checks.prechecks.reconcile();
     assert.deepEqual([checks.prechecks.results, checks.told()], [undefined, 0]);
   }
 });

@@ -3,7 +3,7 @@ import { type ClusterNode, decidedOf, isLeaving, type Precheck } from "../../crd
 import type { ConfigMap } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
-import { CONF_PATH, type CorosyncSight, readVersion } from "../corosync/index.ts";
+import { CONF_PATH, type CorosyncObserver, readVersion } from "../corosync/index.ts";
 import type { Guests } from "../guests/index.ts";
 import type { Host } from "../host/index.ts";
 import { Recheck } from "../runtime/index.ts";
@@ -18,7 +18,7 @@ export interface PrechecksOptions {
   readonly host: Host;
   readonly clock: Clock;
   readonly caches: NodeCaches;
-  readonly corosync: CorosyncSight;
+  readonly corosync: CorosyncObserver;
   readonly guests: Pick<Guests, "remaining">;
   readonly addresses: () => readonly { readonly address: string }[];
   /** The result is another one: the cluster waits for it. */
@@ -53,7 +53,7 @@ export class Prechecks {
   }
 
   /** Called a few times a second, so that a cluster forms without delay. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { caches, onChange } = this.#options;
     const self = caches.self();
     if (self === undefined) return;
@@ -65,7 +65,7 @@ export class Prechecks {
       this.#found = undefined;
       return;
     }
-    const found = [...(await this.#lookAtHost(self)), ...this.#judgeNetwork(self, contacts)];
+    const found = [...(await this.#checkHost(self)), ...this.#judgeNetwork(self, contacts)];
     if (isDeepStrictEqual(found, this.#found)) return;
     this.#found = found;
     await onChange();
@@ -85,7 +85,7 @@ export class Prechecks {
     return members.size > 0 || running === undefined || running !== this.#clusterName();
   }
 
-  async #lookAtHost(self: ClusterNode): Promise<readonly Precheck[]> {
+  async #checkHost(self: ClusterNode): Promise<readonly Precheck[]> {
     const what = JSON.stringify([self.status?.links, decidedOf(self), this.#options.corosync.status?.quorum.state]);
     if (!this.#host.isDue(what)) return this.#ofHost;
     this.#ofHost = hostChecks(await this.#facts(self));
@@ -110,7 +110,7 @@ export class Prechecks {
         }),
       ),
       conf: (await host.readFile(CONF_PATH))?.toString(),
-      isGivenUp: decidedOf(self) === "BeginAnew",
+      isGivenUp: decidedOf(self) === "StartAsNew",
       clusterName: this.#clusterName(),
       addresses: addresses().map(({ address }) => address),
       links: self.status?.links,

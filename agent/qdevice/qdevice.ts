@@ -27,7 +27,7 @@ export interface QDeviceState {
 }
 
 /** What was found right is checked again only this often. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 /** The settings that the running service was started with. It reads them only then. */
 const STARTED_WITH = "/etc/corosync/qdevice/net/quorate-started-with";
 
@@ -50,7 +50,7 @@ export class QDevice {
 
   constructor(options: QDeviceOptions) {
     this.#options = options;
-    this.#found = new Recheck(options.clock, LOOK_MS);
+    this.#found = new Recheck(options.clock, POLL_MS);
   }
 
   /** Undefined while the Cluster has no QDevice, and until its server was looked at. */

@@ -50,10 +50,10 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   async function pass(hours: number): Promise<void> {
     now.elapsedMs += hours * HOUR_MS;
     now.wallMs += hours * HOUR_MS;
-    await points.look(new AbortController().signal);
+    await points.reconcile(new AbortController().signal);
   }
 
-  async function wish(spec: Partial<RecoveryPointSpec>): Promise<void> {
+  async function request(spec: Partial<RecoveryPointSpec>): Promise<void> {
     await admin.mergePatch(RECOVERY_POINTS, (await first()).metadata, { spec }, { fieldManager: "test" });
     await pass(1);
   }
@@ -93,7 +93,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
       log: pino({ level: "warn" }),
       news: () => "",
       client: await agentClient(controlPlane, namespace, "n1"),
-      events: { event: (happening) => void told.push(happening.reason) },
+      events: { event: (input) => void told.push(input.reason) },
       caches: {
         cluster: () => cluster,
         self: () => self,
@@ -124,7 +124,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     await until("the object", () => pass(0).then(async () => (await all()).length > 0));
     const { metadata, status } = await first();
     assert.deepEqual([metadata.name, status?.expiryTime], ["web1.root.n1.20261121t000000z", "2026-12-05T00:00:00Z"]);
-    await wish({ state: "Compared" });
+    await request({ state: "Compared" });
     const { path, difference } = (await first()).status ?? {};
     assert.deepEqual([await read(path), difference], ["old", { bytes: 4096, ranges: [{ offset: 8192, bytes: 4096 }] }]);
   });
@@ -138,7 +138,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
   });
 
   it("deleting the object loses neither the data nor the wish to keep them", async () => {
-    await wish({ state: "Kept", expiry: "Never" });
+    await request({ state: "Kept", expiry: "Never" });
     await admin.delete(RECOVERY_POINTS, (await first()).metadata);
     for (const hours of [1000, 1000]) await pass(hours);
     assert.equal(await reason("Expiring"), "Pinned");
@@ -160,23 +160,23 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
 
   it("a promotion that was refused does not happen later; one that is made keeps the disk that it replaces", async () => {
     runs = true;
-    await wish({ state: "Promoted" });
+    await request({ state: "Promoted" });
     runs = false;
     await pass(1);
     assert.deepEqual([await reason("Ready"), await read(disk)], ["NotStopped", "new"]);
-    await wish({ state: "Kept" });
-    await wish({ state: "Promoted" });
+    await request({ state: "Kept" });
+    await request({ state: "Promoted" });
     await pass(1);
     assert.deepEqual([await reason("Ready"), await read(disk), (await all()).length], ["Promoted", "old", 2]);
     assert.deepEqual(sent, ["old"], "the copies get it at once, so that a failover does not undo it");
-    await wish({ state: "Discarded" });
-    await wish({ state: "Inspected" });
+    await request({ state: "Discarded" });
+    await request({ state: "Inspected" });
     assert.deepEqual([await read((await first()).status?.path), await read(disk)], ["new", "old"]);
   });
 
   it("the data of a guest that is gone do not expire", async () => {
     const gone = guests.splice(0);
-    await wish({ state: "Kept" });
+    await request({ state: "Kept" });
     for (const hours of [1000, 1000]) await pass(hours);
     assert.equal(await reason("Expiring"), "GuestGone");
     guests = gone;
@@ -188,9 +188,9 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     guests.push({ metadata: { name: "rescue" }, spec: { volumes }, status: { nodeName: "n1" } });
     for (const hours of [1000, 1000]) await pass(hours);
     assert.equal(await reason("Expiring"), "InUse");
-    await wish({ state: "Discarded" });
+    await request({ state: "Discarded" });
     assert.equal(await reason("Ready"), "Locked");
-    await wish({ state: "Kept" });
+    await request({ state: "Kept" });
     guests.pop();
   });
 

@@ -78,15 +78,15 @@ export class RecoveryPoints {
   }
 
   /** Called about once a second, while the host is quorate. Asks the storages only when something has changed, and every ten minutes. */
-  async look(signal: AbortSignal): Promise<void> {
+  async reconcile(signal: AbortSignal): Promise<void> {
     const { caches, storages, clock, log, news, node } = this.#options;
     this.#watched.start().catch(() => undefined);
     const [spec, self] = [caches.cluster()?.spec, caches.self()];
     if (spec === undefined || self === undefined || !caches.continues() || !this.#watched.synced) return;
-    const wishes = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
+    const requests = this.#here(this.#watched.list()).map(({ metadata }) => [metadata.uid, metadata.generation]);
     const asked = inspections(caches.jobs(), node, clock.wallMs());
     const what = JSON.stringify([
-      wishes,
+      requests,
       asked,
       [...this.#readers()],
       spec.storages,
@@ -102,7 +102,7 @@ export class RecoveryPoints {
         const storage = storages.of(name);
         if (storage?.branches === undefined) continue;
         for (const inspection of asked) await showCopies(storage as KeepingStorage, inspection);
-        await this.#lookAt(storage as KeepingStorage, self, spec.recoveryPoints, signal);
+        await this.#reconcileStorage(storage as KeepingStorage, self, spec.recoveryPoints, signal);
       } catch (error) {
         const { reason, message } = classify(error);
         log.warn({ storage: name, reason }, `RecoveryPoints are not up to date: ${message}`);
@@ -115,7 +115,7 @@ export class RecoveryPoints {
     return this.#watched.stop();
   }
 
-  async #lookAt(
+  async #reconcileStorage(
     storage: KeepingStorage,
     self: ClusterNode,
     limits: RecoveryPointLimits,

@@ -91,11 +91,11 @@ for (const [slow, fast] of [
       const numberOf = { n2: 0, n3: 1 };
       for (const to of ["n2", "n3"] as const) await run(numberOf[to], "n1", to);
       const parts = lab.parts(lab.node("n1"), lab.node(slow));
-      const [begun, mayGoOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const [begun, mayContinue] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const receive = parts.target.receive.bind(parts.target);
       parts.target.receive = (stream) => {
         begun.resolve();
-        return mayGoOn.promise.then(() => receive(stream));
+        return mayContinue.promise.then(() => receive(stream));
       };
       const request = {
         job: `${vmid}-${numberOf[slow]}`,
@@ -108,7 +108,7 @@ for (const [slow, fast] of [
       const slowRun = replicate(request, parts);
       await begun.promise;
       for (let i = 0; i < 2; i++) await run(numberOf[fast], "n1", fast);
-      mayGoOn.resolve();
+      mayContinue.resolve();
       succeeded(await slowRun);
       await lab.node(slow).storage.activate(root, root.guest);
       assert.deepEqual(kindOf(await run(numberOf[fast], slow, fast)), ["incremental"]);

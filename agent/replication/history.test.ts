@@ -64,7 +64,7 @@ class World {
     const [source, target] = [this.at(this.owner), this.at(to)];
     if (to === this.owner || target.down) return false;
     let steps = 0;
-    const goesOn = () => ++steps <= until;
+    const continues = () => ++steps <= until;
     const counts = (name: string) => name !== source.name && name !== target.name;
     const others = { counts, mayHave: [...this.targets.values(), ...this.known] };
     const plan = planVolume(state(source), state(target), others);
@@ -98,7 +98,7 @@ class World {
       target.versions = target.versions.slice(0, at + 1);
       if (plan.beyond === "Branch") Object.assign(target, { replicaOf: job, modified: false });
     }
-    if (!goesOn()) return false;
+    if (!continues()) return false;
     const made = snapshot(
       `quorate-${job}-20261121T${String(++this.#next).padStart(6, "0")}Z`,
       String(this.#next),
@@ -106,7 +106,7 @@ class World {
     );
     source.versions.push(made);
     source.modified = true;
-    if (!goesOn()) return false;
+    if (!continues()) return false;
     let base = plan.kind === "incremental" ? plan.base : undefined;
     const sent = [...plan.via, made];
     const storage = { mark: (_, marks) => store(source, marks) };
@@ -138,17 +138,17 @@ class World {
         }
         mark(target, source.name, made.id);
       }
-      if (!goesOn()) return one === made;
+      if (!continues()) return one === made;
     }
     mark(source, target.name, made.id);
     this.known.add(target.name);
     target.unheardBy = undefined;
     this.known.delete(source.name);
-    if (!goesOn()) return true;
+    if (!continues()) return true;
     const old = planCleanup(job, state(source), state(target), keep, others, [...this.targets.keys()]);
     remove(target, old.target);
     target.untidy.clear();
-    if (!goesOn()) return true;
+    if (!continues()) return true;
     remove(source, old.source);
     source.untidy.delete(job);
     return true;
@@ -233,7 +233,7 @@ test("wherever the guest has been, every copy can go on from wherever it is; and
         else if (one.kind === "new target" && one.to !== world.owner && ![...world.targets.values()].includes(one.to))
           world.targets.set(one.job, one.to);
       }
-      everyCopyGoesOn(world);
+      everyCopyContinues(world);
       // One a job and a move (its newest), two for each other node (what it has, and what it may have), one to go on from.
       const needed = JOBS.length + 1 + 2 * (NAMES.length - 1) + 1;
       // And each time that the guest changed its node, what its jobs and the move had sent last: until all were sent to.
@@ -267,7 +267,7 @@ test("a run is broken off after a version that its job once made for another nod
   world.run("100-0", "n4");
   assert.ok(!world.run("100-0", "n2", 3));
   world.run("100-0", "n4");
-  everyCopyGoesOn(world);
+  everyCopyContinues(world);
 });
 
 for (const last of ["n2", "n3"] as const) {
@@ -294,7 +294,7 @@ function sendToAll(world: World): void {
 }
 
 /** For each node that the owner could copy to, and for each that could be the owner next. */
-function everyCopyGoesOn(world: World): void {
+function everyCopyContinues(world: World): void {
   for (const from of world.nodes.values()) {
     if (from.name !== world.owner && (from.replicaOf === undefined || from.begunBy !== undefined)) continue;
     // Nobody knows of it, so nothing is kept elsewhere for its sake: what it is refused is set aside by hand.

@@ -682,7 +682,7 @@ describe("which jobs begin", () => {
       message: "",
       lastTransitionTime: "",
     };
-    for (let look = 0; look < 3; look++) {
+    for (let round = 0; round < 3; round++) {
       lab.job = { ...due, status: { ...due.status, lastAttemptTime: "2036-01-01T00:00:00Z", conditions: [ready] } };
       await lab.tick();
     }

@@ -200,10 +200,10 @@ export function failed(
 /** With the last lines of the run's log, as many as have room. They replace those of the run before. */
 export function withLog(owned: Owned, lines: readonly string[]): Owned {
   const short = lines.map((line) => line.slice(0, LOG_LINE));
-  let room = LOG_CHARACTERS;
+  let remaining = LOG_CHARACTERS;
   const first = short.findLastIndex((line) => {
-    room -= line.length;
-    return room < 0;
+    remaining -= line.length;
+    return remaining < 0;
   });
   return { ...owned, log: short.slice(first + 1) };
 }

@@ -61,8 +61,8 @@ class Killer {
       target: this.#around(parts.target, "target"),
       quiesce: (level) =>
         this.#effect("quiesce", async () => {
-          const letGo = await parts.quiesce(level);
-          return () => this.#effect("let go", async () => void (await letGo()));
+          const release = await parts.quiesce(level);
+          return () => this.#effect("let go", async () => void (await release()));
         }),
       record: (success, log) => this.#effect("record", () => parts.record(success, log)),
     };

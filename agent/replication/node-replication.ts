@@ -185,11 +185,11 @@ export class NodeReplication {
     if (storages.localVolumes(guest).length === 0) return;
     // With quorum: a cache may not know yet that this move must be Secure.
     const { items } = await client.list(MIGRATIONS, { namespace });
-    const wishes = items
+    const requests = items
       .filter(isOpen)
       .map(({ spec }) => spec)
       .filter((spec) => spec.guestName === guest.metadata.name && spec.targetNodeName === target);
-    const way = wishes.find(({ type }) => type === "Secure") ?? wishes[0];
+    const way = requests.find(({ type }) => type === "Secure") ?? requests[0];
     await this.#send(guest, target, signal, await this.#parts(target, guest, way));
   }
 
@@ -228,7 +228,7 @@ export class NodeReplication {
     // The job may have turned already.
     if (![behind.target, node].some((end) => this.#jobTo(end, guest)?.spec.suspend === false)) return false;
     // The run is refused while the guest seems to have a process here.
-    const left = () => behind.left().then(() => guests.look());
+    const left = () => behind.left().then(() => guests.observe());
     const replicated = storages.replicatedVolumes(guest).map(({ volume }) => volume);
     this.#runsBack.expect(vmidOf(guest), { ...behind, guest: guest.metadata.name, replicated, left });
     return true;

@@ -142,7 +142,7 @@ export class VolumeRun {
   async #sendFirst(step: Step, stream: (step: Step) => Promise<number>): Promise<number | "Skipped"> {
     const { request } = this.#context;
     const { target, plan } = this.#planned;
-    const { resumeToken, ...anew } = step;
+    const { resumeToken, ...fromScratch } = step;
     const isUnbranched = await this.#takeBack();
     if (resumeToken !== undefined) this.#say(`resuming ${step.to.name}`);
     else if (target.partial !== undefined)
@@ -169,7 +169,7 @@ export class VolumeRun {
         this.#say(`${step.to.name} cannot be resumed, and is left out: ${message}`);
         return "Skipped";
       } else this.#say(`it cannot be resumed, and starts from the beginning: ${message}`);
-      return stream(anew);
+      return stream(fromScratch);
     }
   }
 
@@ -277,7 +277,7 @@ export class VolumeRun {
   async tidySource(source: VolumeState, old: readonly VersionRef[]): Promise<void> {
     const { jobs } = this.#context.request;
     const { newest } = this.#begun();
-    await this.#guarantee.letGo(source, this.#base);
+    await this.#guarantee.release(source, this.#base);
     const unused = this.#context.turns.unused(old);
     const kept = await this.#discard(source, unused);
     this.#stays(kept);

@@ -30,7 +30,7 @@ async function outcome({
     events: { event: ({ type, note }: { type: string; note: string }) => type === "Warning" && done.push(note) },
   };
   const reboots = new Reboots(parts as never, "boot-n1");
-  for (let look = 0; look < 3; look += 1) await reboots.look();
+  for (let pass = 0; pass < 3; pass += 1) await reboots.reconcile();
   return done.join("\n");
 }
 

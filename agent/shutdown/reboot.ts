@@ -3,14 +3,14 @@ import type { EventRecorder } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
 import type { Host } from "../host/index.ts";
 
 export interface RebootParts {
   readonly host: Host;
   readonly clock: Clock;
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "readable">;
-  readonly corosync: Pick<CorosyncSight, "quorum" | "quorate">;
+  readonly corosync: Pick<CorosyncObserver, "quorum" | "quorate">;
   readonly guests: { here(): readonly string[] };
   readonly events: Pick<EventRecorder, "event">;
 }
@@ -31,7 +31,7 @@ export class Reboots {
   }
 
   /** Does no I/O without a new request. */
-  async look(): Promise<void> {
+  async reconcile(): Promise<void> {
     const { caches, events, host } = this.#parts;
     const self = caches.self();
     const requestedAt = self && rebootRequestedAt(self, this.#bootId);

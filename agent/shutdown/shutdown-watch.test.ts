@@ -26,16 +26,16 @@ test("a request reaches the LRM with the cluster's policy, and is answered until
   using host = new FakeHost();
   const ended = { is: false };
   const { made, requests } = watch(host);
-  await made.look(ended.is);
+  await made.reconcile(ended.is);
   assert.deepEqual(made.view("Migrate"), {});
   await host.writeFileAtomic(REQUEST, '{"kind":"reboot"}', { mode: 0o600 });
-  await made.look(ended.is);
+  await made.reconcile(ended.is);
   assert.deepEqual(made.view("Migrate"), { shutdown: { kind: "reboot", policy: "migrate" } });
   assert.deepEqual(made.view(undefined), { shutdown: { kind: "reboot", policy: "conditional" } });
   const first = await answer(host);
   assert.equal(first.done, false);
   ended.is = true;
-  await made.look(ended.is);
+  await made.reconcile(ended.is);
   const second = await answer(host);
   assert.ok(second.done && second.beat !== first.beat);
   assert.equal(requests(), 1);
@@ -45,10 +45,10 @@ test("a request that is taken back makes the agent begin anew", async () => {
   using host = new FakeHost();
   const { made } = watch(host);
   await host.writeFileAtomic(REQUEST, '{"kind":"power-off"}', { mode: 0o600 });
-  await made.look(false);
+  await made.reconcile(false);
   assert.equal(made.withdrawn, false);
   await host.removeFile(REQUEST);
-  await made.look(false);
+  await made.reconcile(false);
   assert.equal(made.withdrawn, true);
 });
 
@@ -56,7 +56,7 @@ test("what is no request is none, and is said", async () => {
   using host = new FakeHost();
   const { made } = watch(host);
   await host.writeFileAtomic(REQUEST, '{"kind":"lunch"}', { mode: 0o600 });
-  await assert.rejects(made.look(false), { reason: "InvalidShutdownRequest" });
+  await assert.rejects(made.reconcile(false), { reason: "InvalidShutdownRequest" });
   assert.equal(made.requested, false);
 });
 
@@ -76,7 +76,7 @@ test("a shutdown that did not come is taken back only when the host is wholly up
       .on(["systemctl", "is-system-running"], { stdout: `${system}\n`, exitCode: 0 });
     const { made } = watch(host);
     await host.writeFileAtomic(REQUEST, '{"kind":"reboot"}', { mode: 0o600 });
-    await made.look(false);
+    await made.reconcile(false);
     await made.keepUnit(undefined);
     assert.equal(
       host.commands.some((line) => line.includes("restart quorate-shutdown.service")),

@@ -60,7 +60,7 @@ export class ShutdownWatch {
   }
 
   /** Reads the request and answers it. @param lrmEnded the LRM has done all that its end needs */
-  async look(lrmEnded: boolean): Promise<void> {
+  async reconcile(lrmEnded: boolean): Promise<void> {
     const { host } = this.#options;
     const request = await readShutdownRequest(host);
     if (request === undefined) {

@@ -81,9 +81,9 @@ export HOME=$folder/home XDG_RUNTIME_DIR=/run/user/0 SYSTEMD_UNIT_PATH=/etc/syst
 exec /lib/systemd/systemd --user --log-target=null
 `;
 
-const until = async <T>(what: string, look: () => Promise<T | undefined> | T | undefined): Promise<T> => {
+const until = async <T>(what: string, poll: () => Promise<T | undefined> | T | undefined): Promise<T> => {
   for (const end = Date.now() + 120_000; ; await delay(50)) {
-    const found = await look();
+    const found = await poll();
     if (found !== undefined && found !== false) return found;
     if (Date.now() > end) throw new Error(`not within 120 s: ${what}`);
   }

@@ -43,7 +43,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
   const atOnce = volumes.length === 1 || (groups.length === 1 && (await volumes[0].storage.atomicSnapshots()));
   signal?.throwIfAborted();
   const untouched: ReleaseHold = async () => ({ consistency: "Crash" });
-  const letGo = atOnce && order.sparesGuest ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
+  const release = atOnce && order.sparesGuest ? untouched : await order.quiesce(atOnce ? "Freeze" : "Pause");
   let taken: Taken;
   try {
     for (const [storage, group] of groups)
@@ -55,7 +55,7 @@ export async function takeSet(order: SetOrder): Promise<Taken> {
         order.newestOn,
       );
   } finally {
-    const held = await letGo().catch(async (error: unknown) => {
+    const held = await release().catch(async (error: unknown) => {
       if (!atOnce) await discard(order).catch(() => {});
       throw error;
     });

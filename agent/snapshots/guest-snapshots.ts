@@ -25,7 +25,7 @@ import { placedAs, reachOf, replicated, say } from "./snapshot-status.ts";
 const LOCK_WITHIN_MS = 2_000;
 
 /** One look at the snapshots of a guest. */
-interface Look {
+interface Pass {
   readonly guest: Guest;
   /** Those on storages of this node that have snapshots. */
   readonly volumes: readonly GuestVolume[];
@@ -78,7 +78,7 @@ export class GuestSnapshots {
     const { caches } = this.#parts;
     const objects = Map.groupBy(this.#watched.list(), ({ spec }) => spec.guestName);
     const jobs = Map.groupBy(caches.jobs(), ({ spec }) => spec.guestName);
-    const wordOf = ({ metadata: { name, uid }, status }: Guest) => {
+    const fingerprintOf = ({ metadata: { name, uid }, status }: Guest) => {
       const { nodeName, lastNodeName, startTime, adoptedFrom } = status ?? {};
       const own = objects.get(name) ?? [];
       // A run of a job is news only while a snapshot waits for it.
@@ -105,7 +105,7 @@ export class GuestSnapshots {
       const places = status?.volumes?.map(({ storageName }) => storageName);
       return JSON.stringify([uid, nodeName, lastNodeName, startTime, adoptedFrom, places, versions, copies]);
     };
-    return new Map(caches.guests().map((guest) => [guest.metadata.name, wordOf(guest)]));
+    return new Map(caches.guests().map((guest) => [guest.metadata.name, fingerprintOf(guest)]));
   }
 
   async #reconcile(name: string, signal: AbortSignal): Promise<void> {
@@ -115,23 +115,23 @@ export class GuestSnapshots {
     const ofGuest = (all: readonly GuestSnapshot[]) => all.filter(({ spec }) => spec.guestName === name);
     const volumes = storages.localVolumes(guest).filter(({ storage }) => storages.of(storage)?.snapshots !== undefined);
     const isOwner = guest.status.nodeName === node;
-    const look: Look = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
+    const pass: Pass = { guest, volumes, objects: ofGuest(this.#watched.list()), sets: [] };
     // A guest that was adopted gets its disks a moment later.
-    if (isOwner) look.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
+    if (isOwner) pass.sets = await sets.list(guest.status.adoptedFrom?.length ? volumes.map(ofAnyGuest) : volumes);
     // What is taken, restored or recreated is decided on the present objects.
-    if (isOwner && (look.objects.length > 0 || look.sets.some((set) => vmidOfSet(set.name) !== undefined)))
-      look.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
+    if (isOwner && (pass.objects.length > 0 || pass.sets.some((set) => vmidOfSet(set.name) !== undefined)))
+      pass.objects.splice(0, Infinity, ...ofGuest((await client.list(GUEST_SNAPSHOTS, { namespace })).items));
     const failures: unknown[] = [];
     const attempt = (work: Promise<unknown>) => work.catch((error: unknown) => failures.push(error));
-    await attempt(restoreAsAsked(this.#parts, guest, look.objects, this.#records, signal));
-    await this.#remember(look);
-    for (const record of this.#records.of(vmidOf(guest))) await attempt(this.#tidy(look, record));
-    for (const i of look.objects.keys()) if (isOwner) await attempt(this.#bring(look, i, signal));
-    if (isOwner) await attempt(this.#recreate(look));
+    await attempt(restoreAsAsked(this.#parts, guest, pass.objects, this.#records, signal));
+    await this.#remember(pass);
+    for (const record of this.#records.of(vmidOf(guest))) await attempt(this.#tidy(pass, record));
+    for (const i of pass.objects.keys()) if (isOwner) await attempt(this.#bring(pass, i, signal));
+    if (isOwner) await attempt(this.#recreate(pass));
     if (failures.length > 0) throw failures[0];
   }
 
-  async #remember({ guest, objects }: Look): Promise<void> {
+  async #remember({ guest, objects }: Pass): Promise<void> {
     for (const object of objects) {
       const set = object.status?.snapshotName;
       if (set === undefined || !this.#isOfItsGuest(object) || isUnwanted(object) || this.#unwanted.has(set)) continue;
@@ -145,23 +145,23 @@ export class GuestSnapshots {
   }
 
   /** Destroys a set that is unwanted or was interrupted, and forgets one that has neither an object nor data here. */
-  async #tidy(look: Look, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
+  async #tidy(pass: Pass, { set, facts, isUnwanted }: SnapshotRecord): Promise<void> {
     const { host, sets } = this.#parts;
-    if (isUnwanted) await rememberDeleted(host, vmidOf(look.guest), set);
+    if (isUnwanted) await rememberDeleted(host, vmidOf(pass.guest), set);
     if (isUnwanted || facts === undefined) {
-      await this.#release(look, set, facts);
-      look.sets = look.sets.filter(({ name }) => name !== set);
+      await this.#release(pass, set, facts);
+      pass.sets = pass.sets.filter(({ name }) => name !== set);
     } else {
-      if (look.objects.some(({ status }) => status?.snapshotName === set)) return;
+      if (pass.objects.some(({ status }) => status?.snapshotName === set)) return;
       // Of any Guest uid: one that was applied again gets its disks a moment later.
-      const here = await sets.list(look.volumes.map(ofAnyGuest));
-      if (look.volumes.length === 0 || here.some(({ name }) => name === set)) return;
+      const here = await sets.list(pass.volumes.map(ofAnyGuest));
+      if (pass.volumes.length === 0 || here.some(({ name }) => name === set)) return;
     }
     await this.#records.forget(set);
   }
 
   /** Also on the volumes of the snapshot that have left the spec since. */
-  #release({ guest, volumes }: Look, set: string, facts: Facts | undefined): Promise<void> {
+  #release({ guest, volumes }: Pass, set: string, facts: Facts | undefined): Promise<void> {
     const { sets, storages } = this.#parts;
     const removed = (facts?.volumes ?? [])
       .filter(({ name }) => !volumes.some(({ volume }) => volume === name))
@@ -170,20 +170,20 @@ export class GuestSnapshots {
     return sets.release([...volumes, ...removed], set);
   }
 
-  async #bring(look: Look, i: number, signal: AbortSignal): Promise<void> {
+  async #bring(pass: Pass, i: number, signal: AbortSignal): Promise<void> {
     const { node } = this.#parts;
-    let object = look.objects[i];
+    let object = pass.objects[i];
     if (object?.status?.nodeName !== node) return;
     const type = isUnwanted(object) ? DATA_REMOVED : "Ready";
     try {
-      if (isUnwanted(object)) return await this.#destroy(look, object);
+      if (isUnwanted(object)) return await this.#destroy(pass, object);
       if (object.metadata.deletionTimestamp !== undefined) return;
       if (object.status.snapshotName === undefined) {
-        const { set, facts } = this.#earlier(look, object) ?? (await this.#take(look, object, signal));
+        const { set, facts } = this.#earlier(pass, object) ?? (await this.#take(pass, object, signal));
         object = { ...object, status: { ...object.status, snapshotName: set, ...facts } };
-        look.objects[i] = object;
+        pass.objects[i] = object;
       }
-      await this.#show(look, object);
+      await this.#show(pass, object);
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof ConflictError) throw error;
@@ -193,19 +193,19 @@ export class GuestSnapshots {
     }
   }
 
-  async #destroy(look: Look, object: GuestSnapshot): Promise<void> {
-    const set = object.status?.snapshotName ?? this.#earlier(look, object)?.set;
+  async #destroy(pass: Pass, object: GuestSnapshot): Promise<void> {
+    const set = object.status?.snapshotName ?? this.#earlier(pass, object)?.set;
     // Without the name in the status, no host would remove it from the copies.
     if (set !== undefined && set !== object.status?.snapshotName)
       object = await say(this.#parts, object, { snapshotName: set });
-    if (set !== undefined && vmidOfSet(set) === vmidOf(look.guest)) await this.#release(look, set, object.status);
-    look.sets = look.sets.filter(({ name }) => name !== set);
+    if (set !== undefined && vmidOfSet(set) === vmidOf(pass.guest)) await this.#release(pass, set, object.status);
+    pass.sets = pass.sets.filter(({ name }) => name !== set);
     const message = `it is destroyed on ${this.#parts.node}`;
     await say(this.#parts, object, {}, { type: DATA_REMOVED, status: "True", reason: "Destroyed", message });
   }
 
   /** The set of an object that was recreated or restored, or whose status a crash kept from being written. */
-  #earlier({ guest, sets, objects }: Look, { metadata }: GuestSnapshot): { set: string; facts: Facts } | undefined {
+  #earlier({ guest, sets, objects }: Pass, { metadata }: GuestSnapshot): { set: string; facts: Facts } | undefined {
     const found = metadata.annotations?.[FOUND_ANNOTATION];
     const isFree = (name: string) => !objects.some(({ status }) => status?.snapshotName === name);
     const set = sets.findLast(
@@ -218,9 +218,9 @@ export class GuestSnapshots {
     return set && { set: set.name, facts: this.#records.get(set.name)?.facts ?? factsOf(set) };
   }
 
-  async #take(look: Look, object: GuestSnapshot, signal: AbortSignal): Promise<{ set: string; facts: Facts }> {
+  async #take(pass: Pass, object: GuestSnapshot, signal: AbortSignal): Promise<{ set: string; facts: Facts }> {
     const { drivers, locks, namespace, node, sets, stopped, storages } = this.#parts;
-    const { guest } = look;
+    const { guest } = pass;
     const { name } = guest.metadata;
     if (object.metadata.annotations?.[FOUND_ANNOTATION] !== undefined)
       throw new QuorateError("DataMissing", `the snapshot of this object is not on ${node}; delete the object`);
@@ -239,12 +239,12 @@ export class GuestSnapshots {
     const { consistency, ...set } = await sets.take("user", volumes, order).finally(release);
     const facts = { ...factsOf(set), ...(consistency && { consistency }), definition: { ...guest.spec } };
     await this.#records.keep(recordOf(object, set.name, facts));
-    look.sets.push(set);
+    pass.sets.push(set);
     if (await order.isAtRest()) await this.#parts.sendLast(guest, signal);
     return { set: set.name, facts };
   }
 
-  async #show({ guest, sets, volumes }: Look, object: GuestSnapshot): Promise<void> {
+  async #show({ guest, sets, volumes }: Pass, object: GuestSnapshot): Promise<void> {
     const { caches, node } = this.#parts;
     const set = sets.find(({ name }) => name === object.status?.snapshotName);
     const [lacking] = volumesIn(object, volumes).filter(
@@ -265,7 +265,7 @@ export class GuestSnapshots {
   }
 
   /** Creates the objects of snapshots that have none. */
-  async #recreate({ guest, sets, objects }: Look): Promise<void> {
+  async #recreate({ guest, sets, objects }: Pass): Promise<void> {
     const { client, namespace, node } = this.#parts;
     const guestName = guest.metadata.name;
     for (const { name: set } of sets) {

@@ -30,7 +30,7 @@ describe("a moved volume", { skip: btrfsMissing() }, () => {
   const reconciled = (what: string, holds: () => boolean) =>
     until(what, async () => {
       passes++;
-      await points.look(signal);
+      await points.reconcile(signal);
       return holds();
     });
 

@@ -9,7 +9,7 @@ const stopped = { whileStopped: () => assert.fail("it was resumed") };
 
 test("half a restore stays locked while the guest runs elsewhere, until replication has replaced it, and is never resumed", async () => {
   let journal: string | undefined = JSON.stringify({ vmid: 100, set: "s", volumes: [] });
-  const look = (lastNodeName: string, run: number) => {
+  const reconcile = (lastNodeName: string, run: number) => {
     const host = {
       readFile: async () => journal,
       writeFileAtomic: async (_: string, text: string) => (journal = text),
@@ -23,10 +23,10 @@ test("half a restore stays locked while the guest runs elsewhere, until replicat
     const guest = { metadata: {}, status: { vmid: 100, lastNodeName } };
     return restoreAsAsked(parts as never, guest as never, [], new Map(), new AbortController().signal);
   };
-  await look("n2", 5);
-  await look("n1", 5);
+  await reconcile("n2", 5);
+  await reconcile("n1", 5);
   assert.match(journal ?? "", /"abandonedInRun":5/);
-  await look("n1", 6);
+  await reconcile("n1", 6);
   assert.equal(journal, undefined);
 });
 

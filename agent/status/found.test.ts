@@ -55,13 +55,13 @@ describe("what a host has of a cluster whose objects are gone", () => {
   afterEach(() => host[Symbol.dispose]());
 
   it("is nothing on a new host", async () => {
-    assert.deepEqual(await found.look(), { guests: [], disks: [] });
+    assert.deepEqual(await found.observe(), { guests: [], disks: [] });
   });
 
   it("is corosync's configuration, and of its key no more than tells it from others", async () => {
     await host.writeFileAtomic("/etc/corosync/corosync.conf", "totem {\n\tkey: secret\n}\n", { mode: 0o644 });
     await host.writeFileAtomic("/etc/corosync/authkey", "secret key", { mode: 0o400 });
-    const { corosyncConf, keyFingerprint } = await found.look();
+    const { corosyncConf, keyFingerprint } = await found.observe();
     assert.equal(corosyncConf, "totem {\n\tkey: (not shown)\n}\n");
     assert.equal(keyFingerprint, createHash("sha256").update("secret key").digest("hex"));
   });
@@ -70,7 +70,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     running = ["web"];
     await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u2", "u1"] });
     storages = { tank: [volume(100, { guest: "u2" })] };
-    assert.deepEqual(await found.look(), {
+    assert.deepEqual(await found.observe(), {
       guests: [{ name: "web", running: true, vmid: 100, uids: ["u2", "u1"] }],
       disks: [{ vmid: 100, volume: "root", storageName: "tank", uid: "u2" }],
     });
@@ -78,17 +78,17 @@ describe("what a host has of a cluster whose objects are gone", () => {
 
   it("is a guest that ran here and does not any more, disk or not", async () => {
     await remember(host, "lab", { guest: "gone", vmid: 101, uids: ["u1"] });
-    assert.deepEqual((await found.look()).guests, [{ name: "gone", running: false, vmid: 101, uids: ["u1"] }]);
+    assert.deepEqual((await found.observe()).guests, [{ name: "gone", running: false, vmid: 101, uids: ["u1"] }]);
   });
 
   it("is a guest that runs and is not remembered: its id is not made up", async () => {
     running = ["new"];
-    assert.deepEqual((await found.look()).guests, [{ name: "new", running: true }]);
+    assert.deepEqual((await found.observe()).guests, [{ name: "new", running: true }]);
   });
 
   it("is a copy, told from a disk by its job, and a volume that all nodes see, told as shared", async () => {
     storages = { nfs: [volume(103)], tank: [volume(102, { guest: "u5", replicaOf: "102-0" })] };
-    assert.deepEqual((await found.look()).disks, [
+    assert.deepEqual((await found.observe()).disks, [
       { vmid: 102, volume: "root", storageName: "tank", uid: "u5", replicaOf: "102-0" },
       { vmid: 103, volume: "root", storageName: "nfs", shared: true },
     ]);
@@ -98,7 +98,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     await remember(host, "lab", { guest: "a", vmid: 100, uids: ["u1"] });
     await remember(host, "lab", { guest: "b", vmid: 100, uids: ["u9"] });
     storages = { tank: [volume(100, { guest: "stranger" }), volume(100, {}, "data")] };
-    const { guests, disks } = await found.look();
+    const { guests, disks } = await found.observe();
     assert.deepEqual(
       guests?.map(({ name, vmid }) => [name, vmid]),
       [
@@ -116,7 +116,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
   it("is nothing of another namespace, whatever its name begins with", async () => {
     await remember(host, "lab-2", { guest: "web", vmid: 100, uids: ["u1"] });
     await remember(host, "other", { guest: "web", vmid: 100, uids: ["u1"] });
-    assert.deepEqual((await found.look()).guests, []);
+    assert.deepEqual((await found.observe()).guests, []);
   });
 
   it("of Guests without a node is what their names, uids and numbers lead to, and no more", async () => {
@@ -125,7 +125,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     await remember(host, "lab", { guest: "other", vmid: 102, uids: ["u2"] });
     storages = { tank: [volume(100, { guest: "lost" }), volume(101, { guest: "u1" }), volume(102), volume(103)] };
     const sought = (name: string, uid: string, spec: object = {}) => ({ metadata: { name, uid }, spec }) as Guest;
-    const { guestUids, guests, disks } = await found.lookFor([
+    const { guestUids, guests, disks } = await found.searchFor([
       sought("db", "new"),
       sought("lost", "lost"),
       sought("wish", "w", { vmid: 103 }),
@@ -140,24 +140,24 @@ describe("what a host has of a cluster whose objects are gone", () => {
 
   it("is not told at all while a storage does not answer: what it has would be taken for nothing", async () => {
     storages = { tank: [volume(100)], nas: "StorageFailed" };
-    await assert.rejects(found.look(), { reason: "StorageFailed" });
+    await assert.rejects(found.observe(), { reason: "StorageFailed" });
     storages = { tank: [volume(100)], nas: "StorageMissing", far: "elsewhere" };
-    assert.equal((await found.look()).disks?.length, 1, "one that is missing does not hold up the others");
+    assert.equal((await found.observe()).disks?.length, 1, "one that is missing does not hold up the others");
   });
 
   it("names the local storages that are missing, since they may hold disks", async () => {
     storages = { tank: "StorageMissing", nfs: "StorageMissing", far: "elsewhere" };
-    assert.deepEqual((await found.look()).missingStorages, ["tank"]);
-    assert.deepEqual((await found.lookFor([])).missingStorages, ["tank"]);
+    assert.deepEqual((await found.observe()).missingStorages, ["tank"]);
+    assert.deepEqual((await found.searchFor([])).missingStorages, ["tank"]);
   });
 
   it("is looked for on disks every ten seconds, and among processes each time", async () => {
-    await found.look();
+    await found.observe();
     storages = { tank: [volume(100)] };
     running = ["web"];
-    const soon = await found.look();
+    const soon = await found.observe();
     assert.deepEqual([soon.guests?.length, soon.disks?.length, listings], [1, 0, 1]);
     clock.freeze(10_000);
-    assert.deepEqual([(await found.look()).disks?.length, listings], [1, 2]);
+    assert.deepEqual([(await found.observe()).disks?.length, listings], [1, 2]);
   });
 });

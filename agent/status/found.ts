@@ -38,7 +38,7 @@ interface Listing {
 }
 
 /** Disks are looked for again after this. */
-const LOOK_AGAIN_MS = 10_000;
+const RESCAN_MS = 10_000;
 const MOST_GUESTS = 1024;
 const MOST_DISKS = 4096;
 
@@ -57,13 +57,13 @@ export class FoundHere {
   }
 
   /** @throws QuorateError when the host can't say it. An incomplete answer must not count as complete. */
-  async look(): Promise<FoundOnHost> {
+  async observe(): Promise<FoundOnHost> {
     const { host } = this.#options;
     const [conf, key, guests, listing] = await Promise.all([
       host.readFile(CONF_PATH),
       host.readFile(AUTHKEY_PATH),
-      this.#lookForGuests(),
-      this.#lookForDisks(),
+      this.#findGuests(),
+      this.#findDisks(),
     ]);
     return {
       ...(conf === undefined ? {} : { corosyncConf: withoutKey(conf.toString()).slice(0, 65_536) }),
@@ -78,8 +78,8 @@ export class FoundHere {
    * What this host has of these Guests: a process, a memory of their names, and disks of the vmids that they had or ask for.
    * @throws QuorateError when the host can't say it
    */
-  async lookFor(sought: readonly Guest[]): Promise<SoughtOnHost> {
-    const [guests, listing] = await Promise.all([this.#lookForGuests(), this.#lookForDisks()]);
+  async searchFor(sought: readonly Guest[]): Promise<SoughtOnHost> {
+    const [guests, listing] = await Promise.all([this.#findGuests(), this.#findDisks()]);
     const asked = sought.slice(0, MOST_GUESTS);
     const names = new Set(asked.map(({ metadata }) => metadata.name));
     const uids = asked.flatMap(({ metadata }) => metadata.uid ?? []);
@@ -94,7 +94,7 @@ export class FoundHere {
   }
 
   /**
-   * Prepares the copies that an administrator chose on this node. Call it before `lookFor`, which must not report a
+   * Prepares the copies that an administrator chose on this node. Call it before `searchFor`, which must not report a
    * rollback that is half done.
    * @returns the guests without a node, except those whose rollback is not complete
    */
@@ -103,7 +103,7 @@ export class FoundHere {
     for (const guest of [...sought].filter((each) => chosenNodeOf(each) === node)) {
       const isOfOther = ({ vmid }: FoundDisk) => guests.some((other) => other !== guest && other.status?.vmid === vmid);
       try {
-        const { disks = [] } = await this.lookFor([guest]);
+        const { disks = [] } = await this.searchFor([guest]);
         if (disks.some(isOfOther) || !(await alignChosenCopies(guest, disks, this.#options))) continue;
       } catch (error) {
         const { reason, message } = classify(error);
@@ -127,7 +127,7 @@ export class FoundHere {
   }
 
   /** Guests that run here or ran here before. */
-  async #lookForGuests(): Promise<FoundGuest[]> {
+  async #findGuests(): Promise<FoundGuest[]> {
     const { host, namespace, here } = this.#options;
     const guests = new Map<string, FoundGuest>(
       (await remembered(host, namespace)).map(({ guest, vmid, uids, template }) => [
@@ -139,10 +139,10 @@ export class FoundHere {
     return [...guests.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, MOST_GUESTS);
   }
 
-  async #lookForDisks(): Promise<Listing> {
+  async #findDisks(): Promise<Listing> {
     const { clock, cluster, storage, log } = this.#options;
     const known = this.#disks;
-    if (known !== undefined && clock.elapsedMs() - known.atMs < LOOK_AGAIN_MS) return known.found;
+    if (known !== undefined && clock.elapsedMs() - known.atMs < RESCAN_MS) return known.found;
     const found: FoundDisk[] = [];
     const missingStorages: string[] = [];
     for (const { name } of cluster()?.spec.storages ?? []) {

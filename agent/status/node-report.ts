@@ -3,14 +3,14 @@ import { CLUSTER_NODES, type ClusterNodeStatus, type ConfigLoad } from "../../cr
 import { rfc3339 } from "../../kube/index.ts";
 import { classify } from "../../lib/errors.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
 import type { ReportedMode } from "../ha/step/index.ts";
 import type { Hardware } from "../host/index.ts";
 import { signInBy } from "../identity/index.ts";
-import type { KeyNews } from "../membership/index.ts";
+import type { KeyStatus } from "../membership/index.ts";
 import type { NodeAgentOptions } from "../options.ts";
 import { writeStatus } from "../runtime/index.ts";
-import type { KeeperCare } from "../watchdog/index.ts";
+import type { KeeperSupervisor } from "../watchdog/index.ts";
 import type { FoundHere } from "./found.ts";
 import { showLinks } from "./link-metrics.ts";
 import { hostAddresses, hostCapacity, type NodeFacts, nodeStatus } from "./node-status.ts";
@@ -19,10 +19,10 @@ export interface NodeReportOptions
   extends Pick<NodeAgentOptions, "node" | "namespace" | "client" | "clock" | "log" | "mode"> {
   readonly release: string;
   readonly caches: Pick<NodeCaches, "self" | "nodes" | "continues" | "guests" | "cluster">;
-  readonly corosync: CorosyncSight;
-  readonly keeper: KeeperCare;
+  readonly corosync: CorosyncObserver;
+  readonly keeper: KeeperSupervisor;
   readonly lastLoad: () => ConfigLoad | undefined;
-  readonly key: () => Promise<KeyNews>;
+  readonly key: () => Promise<KeyStatus>;
   readonly guestsHere: () => readonly string[];
   readonly transfer: () => NodeFacts["transfer"];
   readonly usage: () => NodeFacts["usage"];
@@ -98,11 +98,11 @@ export class NodeReport {
   /** What the host has that objects do not know of. */
   async #findings(): Promise<Pick<NodeFacts, "found" | "sought">> {
     const { caches, found, log, node } = this.#options;
-    if (!caches.continues()) return { found: await found.look() };
+    if (!caches.continues()) return { found: await found.observe() };
     const guests = caches.guests();
     if (guests.every(({ status }) => status?.nodeName !== undefined)) return {};
     try {
-      return { sought: await found.lookFor(await found.prepareChosen(guests, node)) };
+      return { sought: await found.searchFor(await found.prepareChosen(guests, node)) };
     } catch (error) {
       // All else that this node reports is needed. The guests wait.
       log.warn(

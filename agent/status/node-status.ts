@@ -7,7 +7,7 @@ import {
   type Precheck,
   type StorageReport,
 } from "../../crds/index.ts";
-import type { KeyNews } from "../membership/index.ts";
+import type { KeyStatus } from "../membership/index.ts";
 import type { QDeviceState } from "../qdevice/index.ts";
 import { type LinkFacts, linkStatus, linksHealthy, linksUp } from "./node-links.ts";
 
@@ -18,7 +18,7 @@ export interface NodeFacts extends LinkFacts {
   readonly mode: "DaemonSet" | "SystemdUnit";
   readonly bootId: string;
   readonly lastLoad: ConfigLoad | undefined;
-  readonly key: KeyNews;
+  readonly key: KeyStatus;
   readonly addresses: readonly { interface: string; address: string }[];
   readonly lrm: {
     readonly mode: NonNullable<ClusterNodeStatus["lrm"]>["mode"];

@@ -31,6 +31,6 @@ test("after a run no hold of its job is on what others made, a user's snapshot t
   const foreign = made("2", { name: "theirs", holds: 2 });
   const other = made("3", { name: "quorate-100-1-20261121T000000Z", holds: 2 });
   const state: VolumeState = { id: volume, exists: true, versions: [mine, foreign, other, made("4", { holds: 2 })] };
-  await guarantee.letGo(state, mine);
+  await guarantee.release(state, mine);
   assert.deepEqual(released, ["100-0 mine", "100-0 quorate-100-1-20261121T000000Z"]);
 });

@@ -177,7 +177,7 @@ export class Guarantee {
    * The run is complete and recorded. Our hold on versions of other jobs is released. It was only there because the version was the base of this
    * run, or of a failed one.
    */
-  async letGo({ versions }: VolumeState, base: Version | undefined): Promise<void> {
+  async release({ versions }: VolumeState, base: Version | undefined): Promise<void> {
     const { storage, volume, job } = this.#run;
     const borrowed = versions.filter(
       (version) => version.job !== job && (version.id === base?.id || (version.job !== undefined && version.holds > 1)),

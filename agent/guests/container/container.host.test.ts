@@ -218,9 +218,9 @@ describe("a container of LXC", { skip }, () => {
     const holds = () => new ContainerDriver({ host, clock: stands }).quiesce;
     assert.deepEqual(await (await holds().hold(ct, "Pause"))(), { consistency: "Stopped" });
     await start();
-    const letGo = await holds().hold(ct, "Pause");
+    const release = await holds().hold(ct, "Pause");
     assert.equal(await lxcState(), "FROZEN");
-    assert.equal((await letGo()).consistency, "Frozen");
+    assert.equal((await release()).consistency, "Frozen");
     assert.equal(await lxcState(), "RUNNING");
 
     await holds().hold(ct, "Freeze");

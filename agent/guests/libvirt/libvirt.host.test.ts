@@ -129,7 +129,7 @@ describe("a domain", { skip }, () => {
   test("runs from a dump of another host with Quorate's volumes, is held for snapshots, grows and stops", async () => {
     const disks = await start();
     await booted(n1);
-    assert.deepEqual((await n1.support.look()).libvirt, { xmlFiles: ["web1.xml"] });
+    assert.deepEqual((await n1.support.observe()).libvirt, { xmlFiles: ["web1.xml"] });
     const { state, pid } = await stateOn(n1);
     assert.equal(state, "Running");
     assert.equal(await n1.sh(`ps -o user:20= -p ${pid}`), "libvirt-qemu");
@@ -147,8 +147,8 @@ describe("a domain", { skip }, () => {
     screen.destroy();
     (await n1.guests.console(definition()).connect(definition(), "Serial")).destroy();
 
-    const letGo = await n1.guests.quiesce(definition(), "Freeze");
-    assert.match((await letGo()).note, /paused/);
+    const release = await n1.guests.quiesce(definition(), "Freeze");
+    assert.match((await release()).note, /paused/);
     assert.equal(await n1.virsh(`domstate ${NAME}`), "running");
 
     guest.spec.volumes[1].size = "8Mi";
@@ -219,8 +219,8 @@ describe("a domain", { skip }, () => {
       await n1.guests.stop(definition(), { timeoutSeconds: 0 });
       assert.equal(await n1.sh(`cat /proc/${pid}/cmdline || true`), "");
       assert.equal((await stateOn(n1)).state, "Stopped");
-      const anew = { ...guest, spec: { ...guest.spec, machine: { driver: "QEMU" } } };
-      assert.equal((await n1.guests.here([anew], "lab", "n1")).size, 0, "its pid file speaks for no other driver");
+      const withQemu = { ...guest, spec: { ...guest.spec, machine: { driver: "QEMU" } } };
+      assert.equal((await n1.guests.here([withQemu], "lab", "n1")).size, 0, "its pid file speaks for no other driver");
     } finally {
       await n1.startLibvirtd();
     }

@@ -113,7 +113,7 @@ export class GuestUsers {
   }
 
   /** Finds out once which user the guest's process has, whoever started it. */
-  async look(key: GuestKey, pid: number): Promise<void> {
+  async identify(key: GuestKey, pid: number): Promise<void> {
     const id = guestId(key);
     if (this.#seen.get(id) === pid) return;
     const status = (await this.#host.readFile(`/proc/${pid}/status`).catch(() => undefined))?.toString() ?? "";

@@ -29,7 +29,7 @@ export { mitigationsIn } from "./mitigations.ts";
 export { type Line, MonitorAccess } from "./monitors.ts";
 export { type Commands, QmpClient, type QmpEvent } from "./qmp.ts";
 export type { Inspection } from "./reconcile.ts";
-export { lastWords, makeRuntimeFolder } from "./runtime-folder.ts";
+export { logTail, makeRuntimeFolder } from "./runtime-folder.ts";
 export * from "./shape.ts";
 export { removeIdleShapers } from "./shaping.ts";
 export { MachineSupport } from "./support.ts";

@@ -7,7 +7,7 @@ import { asUser } from "./guest-user.ts";
 const TIMEOUT_MS = 15_000;
 const OF_ONE_RUN = ["qemu.log", "tpm.log", "tpm.sock"];
 /** The size limit of a guest's folder in /run. It holds the console log, QEMU's messages and the sockets. */
-const ROOM = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
+const TMPFS_OPTIONS = "size=1m,nr_inodes=64,mode=0700,nosuid,nodev,noexec";
 /** A larger console log is cut. This is well below the size limit, so that the guest can go on printing. */
 const CONSOLE_LIMIT = 256 * 1024;
 
@@ -24,13 +24,13 @@ export async function makeRuntimeFolder(host: Host, key: GuestKey): Promise<stri
     exitCodes: [0, 1, 32],
   });
   if (exitCode !== 0)
-    await host.run("mount", ["-t", "tmpfs", "-o", ROOM, "quorate-guest", folder], { timeoutMs: TIMEOUT_MS });
+    await host.run("mount", ["-t", "tmpfs", "-o", TMPFS_OPTIONS, "quorate-guest", folder], { timeoutMs: TIMEOUT_MS });
   await host.run("rm", ["-f", "--", ...OF_ONE_RUN.map((name) => `${folder}/${name}`)], { timeoutMs: TIMEOUT_MS });
   return folder;
 }
 
 /** The last lines of a log in the folder, as one printable line. */
-export async function lastWords(host: Host, key: GuestKey, log: string): Promise<string> {
+export async function logTail(host: Host, key: GuestKey, log: string): Promise<string> {
   const text = await readEndNoFollow(host.path(runtimeFolder(key)), log, 1000).catch(() => undefined);
   return String(text ?? "")
     .trim()

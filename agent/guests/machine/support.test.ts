@@ -25,9 +25,9 @@ test("QEMU is started again only after it was installed or replaced, or while it
   const hourLater = async () => {
     await clock.advance(3_600_000);
     host.commands.length = 0;
-    return [(await support.look()).version, host.commands.length > 0];
+    return [(await support.observe()).version, host.commands.length > 0];
   };
-  await support.look();
+  await support.observe();
   assert.deepEqual(await hourLater(), [undefined, false]);
   await host.writeFileAtomic(`/usr/bin/${QEMU}`, "", { mode: 0o755 });
   assert.deepEqual(await hourLater(), [undefined, true]);
@@ -41,7 +41,7 @@ test("QEMU is started again only after it was installed or replaced, or while it
 test("a TPM is reported only after swtpm has passed a trial, which is repeated until it does", async () => {
   using host = new FakeHost().on([], new QuorateError("CommandNotFound", "no such command"));
   const support = new MachineSupport({ host, clock: new ManualClock() });
-  const hasTpm = async () => (await support.look(0)).tpm;
+  const hasTpm = async () => (await support.observe(0)).tpm;
   const denied = { exitCode: 1, stderr: "swtpm: Could not open UnixIO socket: Permission denied" };
   await host.on(["swtpm"], denied).writeFileAtomic("/usr/bin/swtpm", "", { mode: 0o755 });
   assert.equal(await hasTpm(), false);

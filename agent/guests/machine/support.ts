@@ -52,13 +52,13 @@ export class MachineSupport {
     this.#clock = options.clock ?? systemClock;
   }
 
-  /** As of the last `look`. */
+  /** As of the last `observe`. */
   get offer(): NodeMachines | undefined {
     return this.#offer;
   }
 
   /** For `ClusterNode.status.machines`. @param maxAgeMs of what is known of installed packages */
-  async look(maxAgeMs = PACKAGES_AGAIN_MS): Promise<NodeMachines> {
+  async observe(maxAgeMs = PACKAGES_AGAIN_MS): Promise<NodeMachines> {
     const at = this.#clock.elapsedMs();
     if (this.#installed === undefined || at - this.#installed.at >= maxAgeMs)
       this.#installed = { at, offer: await this.#findInstalled(at) };
@@ -103,7 +103,7 @@ export class MachineSupport {
     if (this.#emulator?.found.accelerator === "TCG" && (await this.#accelerators()).includes("KVM"))
       this.#emulator = undefined;
     if (this.#emulator === undefined) this.#askedWith = undefined;
-    const offer = await this.look(0);
+    const offer = await this.observe(0);
     if (this.#emulator === undefined) throw missing(guest, "a QEMU that works", "qemu-system-x86 or qemu-kvm");
     if (tpm === "Enabled" && offer.tpm !== true) throw missing(guest, "a working swtpm for its TPM", TPM_PACKAGES);
     const { ioUring, ...emulator } = this.#emulator.found;

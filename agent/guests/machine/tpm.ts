@@ -5,7 +5,7 @@ import type { GuestFault, GuestKey } from "../driver.ts";
 import { guestId, invalid, unitOf as machineUnit, runtimeFolder } from "../names.ts";
 import { HostUnits } from "../units.ts";
 import { pollUntil } from "./answer-within.ts";
-import { lastWords } from "./runtime-folder.ts";
+import { logTail } from "./runtime-folder.ts";
 
 /** In the folder of the machine. */
 export const TPM_SOCKET = "tpm.sock";
@@ -41,7 +41,7 @@ export class Tpms {
     const listens = async () => (await this.#host.folders.list(folder)).includes(TPM_SOCKET);
     await pollUntil(this.#clock, async () => (await listens()) || (await this.#hasEnded(key)), WITHIN_MS);
     if (await listens()) return;
-    const said = await lastWords(this.#host, key, "tpm.log");
+    const said = await logTail(this.#host, key, "tpm.log");
     throw new QuorateError("StartFailed", `guest "${key.name}": its TPM (swtpm) does not start: ${said}`);
   }
 

@@ -160,8 +160,8 @@ describe("a running machine", { skip }, () => {
     assert.deepEqual(await limits(n1.guests, plain), ["0,0,0 0,0,0", "", undefined]);
     const inEffect = ["10000000,0,0 0,0,50", "rate 8Mbit rate 8Mbit Redirect to device q100i0", "CPUWeight=30"];
     assert.deepEqual(await limits(n1.guests, limited), inEffect);
-    const letGo = await n1.guests.live.holdWrites(plain);
-    await letGo().catch(() => {});
+    const releaseWrites = await n1.guests.live.holdWrites(plain);
+    await releaseWrites().catch(() => {});
     assert.deepEqual(await limits(n1.guests, limited), inEffect);
     assert.deepEqual(await limits(n1.agent(), plain), ["0,0,0 0,0,0", "", "CPUWeight="]);
     assert.deepEqual(await limits(n1.agent(), limited), inEffect);

@@ -81,9 +81,9 @@ export class LiveChanges implements HotPlug<MachineSpec> {
     });
     const { obstacle, volumes } = this.#outcomes.get(guestId(guest)) ?? {};
     const { hardware, hotPlug } = record?.spec ?? {};
-    const isNews =
+    const isNew =
       hotPlug === "Enabled" && hardware !== undefined && hardware.revision > (guest.spec.hardware?.revision ?? 0);
-    return { ...(obstacle && { obstacle }), ...(isNews && { hardware }), ...(volumes && { volumes }) };
+    return { ...(obstacle && { obstacle }), ...(isNew && { hardware }), ...(volumes && { volumes }) };
   }
 
   async attach(guest: Machine, disk: Disk): Promise<void> {

@@ -246,10 +246,10 @@ describe("a machine that does not work", { skip }, () => {
     await guests.reconcile(guest);
     await until("the next pause", async () => (await stateOf(guest)).state === "Paused");
     assert.match(JSON.stringify((await stateOf(guest)).fault), /"NoSpace".*volume \\"root\\" is full/);
-    const letGo = await guests.quiesce(guest, "Pause");
+    const release = await guests.quiesce(guest, "Pause");
     await sh("rm /run/pool/other");
     await guests.reconcile(guest);
-    assert.deepEqual(await letGo(), { consistency: "Crash" }, "it is not resumed between its snapshots");
+    assert.deepEqual(await release(), { consistency: "Crash" }, "it is not resumed between its snapshots");
     await guests.reconcile(guest);
     await consoleSays("#");
     const data = (await host.readFile(disks[0].path)).subarray(32_768, 101 * 32_768);

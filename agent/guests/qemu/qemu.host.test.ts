@@ -266,9 +266,9 @@ describe("a machine", { skip }, () => {
 describe("a pause", { skip }, () => {
   test("holds the guest for a snapshot and lets it go on", async () => {
     await start(web1);
-    const letGo = await patient().quiesce(web1, "Pause");
+    const release = await patient().quiesce(web1, "Pause");
     assert.equal((await stateOf(web1)).state, "Paused");
-    await letGo();
+    await release();
     assert.equal((await stateOf(web1)).state, "Running");
     assert.deepEqual(await guests.resumeForgotten(), []);
   });
@@ -316,9 +316,9 @@ if (LONG)
     await type("until ls -l /proc/$(pidof qemu-ga)/fd | grep vport; do sleep 1; done");
     assert.equal(await isClean(path), false);
 
-    const letGo = await patient().quiesce(guest, "Freeze");
+    const release = await patient().quiesce(guest, "Freeze");
     await zfs.zfs("snapshot", "tank/guests/vm-100-agent@frozen");
-    assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 0 ms" });
+    assert.deepEqual(await release(), { consistency: "Frozen", note: "the guest was frozen for 0 ms" });
     assert.equal(await isClean(path), false);
     await zfs.zfs("clone", "-o", "mountpoint=/run/frozen", "tank/guests/vm-100-agent@frozen", "tank/guests/frozen");
     assert.equal(await isClean("/run/frozen/disk.raw"), true);

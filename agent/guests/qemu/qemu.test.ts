@@ -95,20 +95,20 @@ describe("a machine that was paused for a snapshot", () => {
   });
 
   test("goes on when it hears of it only at another try", async () => {
-    const letGo = await guests.quiesce(web1, "Pause");
+    const release = await guests.quiesce(web1, "Pause");
     assert.equal(qemu.status, "paused");
     qemu.deaf = 2;
-    await letGo();
+    await release();
     assert.equal(qemu.status, "running");
     assert.equal(isMarked(), false);
   });
 
   test("has as long for going on as for pausing", async () => {
-    const letGo = await guests.quiesce(web1, "Pause");
+    const release = await guests.quiesce(web1, "Pause");
     const answer = Promise.withResolvers<void>();
     qemu.slow = answer.promise;
     mock.timers.enable({ apis: ["setTimeout"] });
-    const done = letGo();
+    const done = release();
     while (qemu.heard.at(-1) !== "cont") await new Promise((resolve) => setImmediate(resolve));
     mock.timers.tick(14_000);
     answer.resolve();
@@ -117,11 +117,11 @@ describe("a machine that was paused for a snapshot", () => {
   });
 
   test("and hears of nothing is told of, and goes on when somebody looks for those", async () => {
-    const letGo = await guests.quiesce(web1, "Pause");
+    const release = await guests.quiesce(web1, "Pause");
     assert.deepEqual(await guests.resumeForgotten(), [], "a snapshot holds it");
     assert.equal(qemu.status, "paused");
     qemu.deaf = 4;
-    await assert.rejects(letGo(), { reason: "NotResumed", class: "transient", message: /"web1" was paused/ });
+    await assert.rejects(release(), { reason: "NotResumed", class: "transient", message: /"web1" was paused/ });
     assert.deepEqual(await guests.resumeForgotten(), [], "still deaf");
     assert.equal(isMarked(), true);
     assert.deepEqual(await guests.resumeForgotten(), ["lab.web1"]);
@@ -130,9 +130,9 @@ describe("a machine that was paused for a snapshot", () => {
   });
 
   test("and forgotten, is paused by the next snapshot as if it ran, and goes on after it", async () => {
-    const letGo = await guests.quiesce(web1, "Pause");
+    const release = await guests.quiesce(web1, "Pause");
     qemu.deaf = 3;
-    await assert.rejects(letGo());
+    await assert.rejects(release());
     const again = await guests.quiesce(web1, "Pause");
     assert.deepEqual(await guests.resumeForgotten(), []);
     assert.equal(qemu.status, "paused");
@@ -141,13 +141,13 @@ describe("a machine that was paused for a snapshot", () => {
   });
 
   test("is paused for one snapshot at a time", async () => {
-    const letGo = await guests.quiesce(web1, "Pause");
+    const release = await guests.quiesce(web1, "Pause");
     const second = guests.quiesce(web1, "Pause");
     await guests.states([web1]);
-    await letGo();
-    const letGoAgain = await second;
+    await release();
+    const releaseAgain = await second;
     assert.deepEqual(qemu.heard, ["stop", "cont", "stop"]);
-    await letGoAgain();
+    await releaseAgain();
   });
 
   test("by a person stays paused", async () => {
@@ -161,9 +161,9 @@ describe("a machine that was paused for a snapshot", () => {
 
 describe("snapshots that take longer than a second", () => {
   const taking = async (ms: number, level: "Freeze" | "Pause") => {
-    const letGo = await guests.quiesce(web1, level);
+    const release = await guests.quiesce(web1, level);
     await clock.advance(ms);
-    return letGo();
+    return release();
   };
 
   test("let the guest go on, and their late end does not end the next hold", async () => {
@@ -197,9 +197,9 @@ test("a machine that cannot be held gets only an atomic snapshot", async () => {
 
 test("snapshots between which a machine wakes up are no set", async () => {
   qemu.status = "suspended";
-  const letGo = await guests.quiesce(web1, "Pause");
+  const release = await guests.quiesce(web1, "Pause");
   qemu.status = "running";
-  await assert.rejects(letGo(), { reason: "Locked" });
+  await assert.rejects(release(), { reason: "Locked" });
 });
 
 describe("a guest agent", () => {
@@ -255,9 +255,9 @@ describe("a guest agent", () => {
     await until("it is asked", () => qemu.heard.includes("freeze"));
     await clock.advance(4_000);
     channel?.write('{"return": 1}\n');
-    const letGo = await holding;
+    const release = await holding;
     await clock.advance(900);
-    assert.deepEqual(await letGo(), { consistency: "Frozen", note: "the guest was frozen for 4900 ms" });
+    assert.deepEqual(await release(), { consistency: "Frozen", note: "the guest was frozen for 4900 ms" });
   });
 
   test("is told to thaw after a second, though the monitor does not answer", async () => {

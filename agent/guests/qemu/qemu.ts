@@ -6,7 +6,7 @@ import {
   GuestUsers,
   type Inspection,
   type LaunchOptions,
-  lastWords,
+  logTail,
   type Machine,
   MachineLifecycle,
   type MachineOptions,
@@ -177,7 +177,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     const ask = async () => {
       const status = await this.runStates.status(guest);
       // Only after QEMU answers. Before that, the process may still be changing its user.
-      await this.#parts.users.look(guest, pid);
+      await this.#parts.users.identify(guest, pid);
       return { pid, ...(startedAt && { startedAt }), ...status };
     };
     return this.runStates.bounded(guest, ask, async () => pid);
@@ -188,7 +188,7 @@ export class QemuDriver extends MachineLifecycle<MachineSpec, Monitors> implemen
     const answers = async () => {
       const unit = await this.#units.status(guest.unit);
       if (unit.active === "failed" || unit.active === "inactive") {
-        const said = await lastWords(this.host, guest, "qemu.log");
+        const said = await logTail(this.host, guest, "qemu.log");
         throw new QuorateError(
           "StartFailed",
           `guest "${guest.name}": the emulator ended at once (${unit.result})${said && `: ${said}`}`,

@@ -212,8 +212,8 @@ test("only the name of a service is taken, and only a driver of this host", asyn
     await assert.rejects(guests.start({ ...web, unit }, { disks: [] }), { reason: "InvalidDefinition" }, unit);
   }
   await assert.rejects(guests.start({ ...web, driver: "Other" }, { disks: [] }), { reason: "InvalidDefinition" });
-  const looksForOthers = "systemctl list-units --all --plain --full --no-legend -- quorate-guest-*.service";
-  assert.deepEqual(new Set(host.commands), new Set([looksForOthers]));
+  const listsOthers = "systemctl list-units --all --plain --full --no-legend -- quorate-guest-*.service";
+  assert.deepEqual(new Set(host.commands), new Set([listsOthers]));
 });
 
 test("a unit that fails three times while systemd restarts it is in a crash loop, until it is started anew", async () => {

@@ -22,10 +22,10 @@ export async function killedAsHung(drivers: Guests, guest: Guest): Promise<strin
   // Each real query of a hung QEMU takes seconds.
   for (let second = 0; second <= 180; second += 5) {
     await clock.advance(5_000);
-    await watch.look();
+    await watch.observe();
   }
   here = () => drivers.here([guest], "lab", "n1");
   const failure = () => watch.lastRun(guest.metadata.name).failure;
-  await until("the kill", () => watch.look().then(() => failure() !== undefined), 120_000);
+  await until("the kill", () => watch.observe().then(() => failure() !== undefined), 120_000);
   return failure() ?? "";
 }

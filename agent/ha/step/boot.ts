@@ -32,7 +32,7 @@ export function followBootOrder(world: World): readonly Change[] {
   if (!mayAct(world))
     return boot === undefined || now < boot.since ? [] : [{ state: { boot: { ...boot, since: now } } }];
   if (boot === undefined) return [fixOrder(view.bound, world)];
-  return now < boot.since ? [] : goOn(boot, world);
+  return now < boot.since ? [] : resume(boot, world);
 }
 
 /** Whether the guest has `onBoot`, and its turn has come. */
@@ -57,7 +57,7 @@ function fixOrder(bound: readonly BootGuest[], world: World): Change {
   return { events, state: { boot: { turns, since: world.now, delayUntil: world.now } } };
 }
 
-function goOn(boot: BootOrder, world: World): readonly Change[] {
+function resume(boot: BootOrder, world: World): readonly Change[] {
   const { now } = world;
   const [turn = [], ...later] = boot.turns;
   const left = turn.filter((id) => isToStart(id, world));

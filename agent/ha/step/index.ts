@@ -6,7 +6,7 @@ export {
   mayStart,
 } from "./may-start.ts";
 export type { LrmPolicy } from "./policy.ts";
-export { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./replaced.ts";
+export { isReplaced, observePeers, type PeerMembership, type Replacement } from "./replaced.ts";
 export { choosePlan } from "./shutdown.ts";
 export { type ReturnFacts, returnWaitsFor } from "./store-return.ts";
 export { runsForCertainOn } from "./stray.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, lrmStep } from "./lrm-step.ts";
-import { hearPeers, isReplaced, type PeerMembership, type Replacement } from "./replaced.ts";
+import { isReplaced, observePeers, type PeerMembership, type Replacement } from "./replaced.ts";
 import type { LrmGuestView, LrmState, LrmView } from "./types.ts";
 
 const web: LrmGuestView = {
@@ -102,7 +102,7 @@ describe("whether others have quorum without this host", () => {
   const heard = (words: readonly (readonly Omit<PeerMembership, "beat">[])[], renews = true) =>
     words.reduce<Replacement | undefined>(
       (known, each, index) =>
-        hearPeers(
+        observePeers(
           known,
           each.map((word) => ({ ...word, beat: renews ? String(index) : "0" })),
           index * 500,

@@ -117,7 +117,7 @@ export function countIdleRounds(world: World): readonly Change[] {
 }
 
 /** @returns undefined when the agent goes on. Otherwise it releases Lease and watchdog, now or soon, and begins nothing. */
-export function letGo(world: World): readonly Change[] | undefined {
+export function releaseWhenDue(world: World): readonly Change[] | undefined {
   const { view, state, parameters, policy } = world;
   if (!holdsLease(world) || !view.quorate) return undefined;
   if (view.disarmed) {

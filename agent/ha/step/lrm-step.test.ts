@@ -263,9 +263,9 @@ test("a step that begins work lets go of nothing, and begins one piece of work f
     );
     assert.equal(new Set(begun).size, begun.length, JSON.stringify(effects));
     if (begun.length === 0 || given.disarmed) return; // disarmed, the watchdog guards nothing
-    const letsGo = ["disarmWatchdog", "releaseLease", "exit"];
+    const releases = ["disarmWatchdog", "releaseLease", "exit"];
     assert.deepEqual(
-      types(effects).filter((type) => letsGo.includes(type)),
+      types(effects).filter((type) => releases.includes(type)),
       [],
     );
   });

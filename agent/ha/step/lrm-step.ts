@@ -19,7 +19,7 @@ import { countCrashes } from "./crashes.ts";
 import { Draft } from "./draft.ts";
 import { takeEndedWork } from "./ended-work.ts";
 import { giveGuestsUp } from "./isolation.ts";
-import { countIdleRounds, holdLease, inMaintenance, letGo } from "./lease.ts";
+import { countIdleRounds, holdLease, inMaintenance, releaseWhenDue } from "./lease.ts";
 import { QUORATE_LRM_POLICY } from "./policy.ts";
 import { planShutdown, shutDown } from "./shutdown.ts";
 import type { LrmParameters, LrmState, LrmStepResult, LrmView, Milliseconds, Outcome, ReportedMode } from "./types.ts";
@@ -59,7 +59,7 @@ const PARTS: readonly ((world: World) => readonly Change[])[] = [
   giveUpMoves,
   giveGuestsUp,
   followBootOrder,
-  (world) => letGo(world) ?? beginWork(world),
+  (world) => releaseWhenDue(world) ?? beginWork(world),
   beginWorkWithoutHa,
   shutDown,
   reportMode,

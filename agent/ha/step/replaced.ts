@@ -31,7 +31,7 @@ const AFTER_A_CUT: Milliseconds = 4_000;
 const AFTER_SILENCE: Milliseconds = 10_000;
 
 /** Takes in what was just read. @param before undefined: this host had quorum until now */
-export function hearPeers(
+export function observePeers(
   before: Replacement | undefined,
   words: readonly PeerMembership[],
   now: Milliseconds,

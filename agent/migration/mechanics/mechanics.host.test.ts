@@ -454,12 +454,12 @@ for (const kind of KINDS)
     test("a guest that writes faster than the link is slowed down until it has moved", async (t) => {
       await start();
       let wasLimited = false;
-      const look = async () => {
+      const poll = async () => {
         wasLimited ||= (await qmp(n1, "query-block")).some(({ inserted }) => inserted?.bps_wr > 0);
       };
-      const looking = setInterval(() => look().catch(() => {}), 500);
+      const polling = setInterval(() => poll().catch(() => {}), 500);
       await migrate(t, n1, n2, { limits: { bytesPerSecond: 300_000, downtimeMs: 1_000 } }).finally(() =>
-        clearInterval(looking),
+        clearInterval(polling),
       );
       t.diagnostic(`its writes were ${wasLimited ? "" : "not "}limited`);
       await assertUnharmed(n2);
@@ -484,12 +484,12 @@ for (const kind of KINDS)
 
     test("writes that an agent has held before it died go on", async () => {
       await start();
-      const letGo = await n1.drivers.live.holdWrites(definition());
+      const release = await n1.drivers.live.holdWrites(definition());
       assert.equal((await qmp(n1, "query-status")).status, "running");
       const later = new Guests({ host: n1.host, storage: n1.storage, support: n1.machines });
       await later.resumeForgotten();
       await assertUnharmed(n1);
-      await assert.rejects(letGo(), { reason: "SnapshotsTooSlow" });
+      await assert.rejects(release(), { reason: "SnapshotsTooSlow" });
     });
 
     test("on shared storage only the memory moves", async (t) => {

@@ -8,7 +8,7 @@ import { networkChecks } from "../network-checks.ts";
 import type { Path } from "../paths.ts";
 import { Probes } from "../probes.ts";
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 const [paths = "[]", nodes = "3"] = process.argv.slice(2);
 const host = localHost();
@@ -16,5 +16,5 @@ const probes = new Probes(systemClock, (ends) => host.openPort(ends));
 setInterval(() => {
   const contacts = probes.exchange(JSON.parse(paths) as Path[]);
   process.stdout.write(`${JSON.stringify(networkChecks(contacts, Number(nodes), systemClock.elapsedMs()))}\n`);
-}, LOOK_MS);
+}, POLL_MS);
 process.stdin.on("end", () => process.exit()).resume();

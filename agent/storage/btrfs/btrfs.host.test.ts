@@ -150,7 +150,7 @@ describe("btrfs", { skip }, () => {
         const from = await snapshot(on.here, root, 1);
         await carry(on, root, { to: from });
         await sh(`printf later | dd of=${path} conv=notrunc`);
-        const goOn = async ({ here, there }: Pick<StoragesUnderTest, "here" | "there">) => {
+        const resume = async ({ here, there }: Pick<StoragesUnderTest, "here" | "there">) => {
           await sh(`printf other | dd of=${(await there.activate(root, root.guest)).path} conv=notrunc`);
           const to = (await there.inspect([root]))[0]?.versions[1] ?? (await snapshot(there, root, 2));
           const [old] = await here.inspect([root]);
@@ -158,11 +158,11 @@ describe("btrfs", { skip }, () => {
           if (old?.versions.length === 1) await carry({ ...on, here: there, there: here }, root, { from, to });
         };
         isEnded = false;
-        await goOn(storagesOn(endedAt(step, on.host))).catch((error: unknown) => {
+        await resume(storagesOn(endedAt(step, on.host))).catch((error: unknown) => {
           assert.match(String(error), /the agent has ended/);
           isEnded = true;
         });
-        await goOn(on);
+        await resume(on);
         const disk = (await on.here.activate(root, root.guest)).path;
         const found = await sh(`head -qc 5 ${disk} /run/here/kept-vm-${root.vmid}-*/last/disk.raw`);
         assert.match(found, /^other(later)+$/, `step ${step}`);

@@ -91,14 +91,14 @@ export class ZfsBranches {
       const ours = isKept(this.#dataset, id, branch) && origin.startsWith(`${dataset}@`);
       if (ours) await this.#zfs.change("promote", branch);
     }
-    await this.letGo(id);
+    await this.releaseHolds(id);
   }
 
   /** See `StorageDriver.destroy`. Never -R: a clone may be another guest's disk. */
   async destroyVolume(id: VolumeId): Promise<void> {
     await this.finish(id);
     await this.#staging.discard(id);
-    await this.letGo(id);
+    await this.releaseHolds(id);
     const dataset = datasetOf(this.#dataset, id);
     const known = await this.#zfs.properties([dataset]);
     const own = known.get(dataset);
@@ -113,7 +113,7 @@ export class ZfsBranches {
    * Releases our holds on copies that were set aside. They have some after an interrupted `branchOff`, or after they took over the copy's
    * history.
    */
-  async letGo(id: VolumeId): Promise<void> {
+  async releaseHolds(id: VolumeId): Promise<void> {
     const here = await this.#zfs.datasets(this.#dataset, 1);
     const known = await this.#zfs.properties([...here].filter((dataset) => isKept(this.#dataset, id, dataset)));
     await this.#holds.releaseAll(snapshotsIn(known));

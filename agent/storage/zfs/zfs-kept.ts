@@ -119,7 +119,7 @@ export class ZfsKept implements KeptBranches {
     // A snapshot of another tool would keep the branch from expiring.
     await this.#zfs.set(dataset, own, { [MOVED_PROPERTY]: branchName(id, keptAt), [AUTO_SNAPSHOT_PROPERTY]: "false" });
     await this.#branches.setAside(id, keptAt);
-    await this.#branches.letGo(id);
+    await this.#branches.releaseHolds(id);
   }
 
   async show(id: VolumeId, version: string, wallMs: number): Promise<void> {
@@ -168,7 +168,7 @@ export class ZfsKept implements KeptBranches {
       );
     // An interrupted `retire` has left our holds.
     const moved = (await this.list()).find((branch) => branch.name === name && branch.cause === "Moved");
-    if (moved !== undefined) await this.#branches.letGo(moved.volume);
+    if (moved !== undefined) await this.#branches.releaseHolds(moved.volume);
     await this.#zfs.change("destroy", "-r", this.#of(name));
   }
 

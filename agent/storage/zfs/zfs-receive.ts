@@ -113,7 +113,7 @@ export class ZfsReceiver {
     const staged = stagedOf(dataset, id);
     if (stream.resumes) requirePartial(staged, await zfs.own(staged), stream);
     else await staging.prepare(id);
-    await this.#parts.branches.letGo(id);
+    await this.#parts.branches.releaseHolds(id);
     return staged;
   }
 

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { QuorateError } from "../../../../lib/errors.ts";
 import { connectNoFollow, type Host } from "../../../host/index.ts";
 import type { VolumeId } from "../../../storage/index.ts";
-import { lastWords } from "../runtime-folder.ts";
+import { logTail } from "../runtime-folder.ts";
 import type { MigrationInfo, MigrationMonitor } from "./monitor.ts";
 import { diskNodes, presentNodes, type RunningMachine, sizesOf } from "./running.ts";
 
@@ -68,7 +68,7 @@ export class MigrationTarget implements Disposable {
 
   /** QEMU ends when it cannot load the state, and says why only in its log. */
   async #failure(otherwise: string): Promise<QuorateError> {
-    const said = await lastWords(this.#host, this.#machine.definition, "qemu.log");
+    const said = await logTail(this.#host, this.#machine.definition, "qemu.log");
     return new QuorateError("StartFailed", `QEMU on the target did not take the machine: ${said || otherwise}`);
   }
 }

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 3_000;
 const QUORUM_FRESH_MS = 3_000;
 
 /** The state of this host's corosync. The quorum is read twice a second, the full status only seldom. */
-export class CorosyncSight {
+export class CorosyncObserver {
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #source: CorosyncSource;

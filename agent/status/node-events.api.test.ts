@@ -7,14 +7,14 @@ import { createNamespaces } from "../../crds/testing/index.ts";
 import { EVENTS, EventRecorder, KubeClient } from "../../kube/index.ts";
 import { type ControlPlane, whyNoControlPlane } from "../../kube/testing/control-plane/index.ts";
 import { type Clock, systemClock } from "../../lib/clock.ts";
-import type { CorosyncSight } from "../corosync/corosync-sight.ts";
+import type { CorosyncObserver } from "../corosync/corosync-observer.ts";
 import { LeaseFile, Lrm, NodeLease, WorkTable } from "../ha/index.ts";
 import { DEFAULT_LRM_PARAMETERS, type LrmEvent } from "../ha/step/index.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import { SignInWatch } from "../identity/index.ts";
-import type { KeeperCare } from "../watchdog/keeper-care.ts";
+import type { KeeperSupervisor } from "../watchdog/keeper-supervisor.ts";
 import type { FoundHere } from "./found.ts";
-import { NodeNews } from "./node-news.ts";
+import { NodeEvents } from "./node-events.ts";
 import { NodeReport } from "./node-report.ts";
 import { ResetWatch } from "./reset-watch.ts";
 
@@ -54,7 +54,7 @@ describe("what a node tells of itself", { skip }, () => {
     const reset = new ResetWatch(host);
     await reset.read();
     const self = await client.get(CLUSTER_NODES, key);
-    const news = new NodeNews({ events, reset, self: () => self });
+    const news = new NodeEvents({ events, reset, self: () => self });
     const report = new NodeReport({
       node: "n1",
       namespace,
@@ -64,8 +64,8 @@ describe("what a node tells of itself", { skip }, () => {
       mode: "SystemdUnit",
       release: "1",
       caches: { self: () => self, nodes: () => [], continues: () => true, guests: () => [], cluster: () => undefined },
-      corosync: { refresh: async () => undefined, status: undefined } as unknown as CorosyncSight,
-      keeper: { status: undefined, longestTimeoutSeconds: undefined } as unknown as KeeperCare,
+      corosync: { refresh: async () => undefined, status: undefined } as unknown as CorosyncObserver,
+      keeper: { status: undefined, longestTimeoutSeconds: undefined } as unknown as KeeperSupervisor,
       lastLoad: () => undefined,
       key: async () => ({}),
       guestsHere: () => [],
@@ -128,7 +128,7 @@ describe("what a node tells of itself", { skip }, () => {
     const world = new Running(client, host, log);
     const watch = new SignInWatch(systemClock, log);
     const ended = () => {
-      watch.look(client.clientCertificate);
+      watch.check(client.clientCertificate);
       return lines.find(({ reason }) => reason === "Ended")?.msg;
     };
     await world.until(
@@ -194,7 +194,7 @@ class Running {
       log,
       lease: this.lease,
       work: new WorkTable({ start: begin, stop: begin, handOver: begin, move: begin }, clock, log, () => {}),
-      look: async () => ({
+      observe: async () => ({
         quorate: true,
         membership: "null",
         processes: new Map([["web", "2026-12-01T00:00:00Z"]]),
@@ -225,7 +225,7 @@ class Running {
         renewing: async (renew) => void (await renew()),
       },
       relist: async () => undefined,
-      mayGoOn: async () => false,
+      mayResume: async () => false,
       endStrays: () => {},
       report: async () => {
         this.answers += 1;
@@ -243,7 +243,7 @@ class Running {
 
   /** The newest renewal that was taken is older than this. */
   renewedBefore(ms: number): boolean {
-    return this.#clock.elapsedMs() - (this.lease.sight.renewedAt ?? 0) > ms;
+    return this.#clock.elapsedMs() - (this.lease.observation.renewedAt ?? 0) > ms;
   }
 
   async until(what: string, check: () => boolean, limitMs = 40_000): Promise<void> {

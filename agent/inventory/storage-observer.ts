@@ -14,7 +14,7 @@ const LIST_EVERY_MS = 120_000;
 /** Commands on a suspended pool may never return. */
 const HANGS_AFTER_MS = 20_000;
 
-export class StorageSight {
+export class StorageObserver {
   /** By vmid. */
   volumes = new Map<number, VolumeState[]>();
   branches: DiskReport[] = [];

@@ -9,12 +9,12 @@ import { type KeeperLine, type Request, SOCKET_PATH, UNIT_NAME } from "../../kee
 import { timePasses } from "../../kube/testing/until.ts";
 import type { Clock } from "../../lib/clock.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/corosync-sight.ts";
+import type { CorosyncObserver } from "../corosync/corosync-observer.ts";
 import type { GuestWatch } from "../guests/guest-watch.ts";
 import { FakeHost } from "../host/testing/fake-host.ts";
 import type { CorosyncKey } from "../membership/corosync-key.ts";
 import { Membership } from "../membership/membership.ts";
-import { KeeperCare, type KeeperCareOptions } from "./keeper-care.ts";
+import { KeeperSupervisor, type KeeperSupervisorOptions } from "./keeper-supervisor.ts";
 
 const log = pino({ level: "silent" });
 const UNIT_PATH = `/etc/systemd/system/${UNIT_NAME}`;
@@ -51,9 +51,9 @@ describe("the keeper of a node", () => {
     }),
   } as unknown as NodeCaches;
   const key = { read: async () => undefined } as unknown as CorosyncKey;
-  const corosync = { status: undefined, quorum: { state: "Stopped" } } as unknown as CorosyncSight;
-  const care = (more: Partial<KeeperCareOptions> = {}): KeeperCare => {
-    const made = new KeeperCare({
+  const corosync = { status: undefined, quorum: { state: "Stopped" } } as unknown as CorosyncObserver;
+  const supervisor = (more: Partial<KeeperSupervisorOptions> = {}): KeeperSupervisor => {
+    const made = new KeeperSupervisor({
       host,
       clock,
       log,
@@ -117,7 +117,7 @@ describe("the keeper of a node", () => {
 
   it("is armed without a look at drivers where the device is there", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
-    await care().arm();
+    await supervisor().arm();
     assert.deepEqual(asked, ["arm"]);
     assert.equal(host.commands.length, 0);
   });
@@ -125,7 +125,7 @@ describe("the keeper of a node", () => {
   it("keeps the host from being put to sleep from before it is armed until it is closed", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     const masked = () => existsSync(`${host.path("/run/systemd/system")}/suspend.target`);
-    const made = care();
+    const made = supervisor();
     await made.arm();
     assert.ok(lstatSync(`${host.path("/run/systemd/system")}/suspend.target`).isSymbolicLink());
     await made.disarm();
@@ -138,7 +138,7 @@ describe("the keeper of a node", () => {
     await host.writeFileAtomic("/proc/812/comm", "watchdogd\n", { mode: 0o444 });
     mkdirSync(host.path("/proc/812/fd"));
     symlinkSync("/dev/watchdog0", host.path("/proc/812/fd/4"));
-    const made = care();
+    const made = supervisor();
     refusal = { reason: "WatchdogUnavailable", message: "EBUSY: resource busy or locked" };
     await assert.rejects(made.arm(), {
       reason: "WatchdogUnavailable",
@@ -155,14 +155,14 @@ describe("the keeper of a node", () => {
       await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
       return "";
     });
-    await care().arm();
+    await supervisor().arm();
     assert.deepEqual(host.commands, ["modprobe softdog soft_noboot=0"]);
     assert.deepEqual(asked, ["arm"]);
   });
 
   it("is not armed without a device; the way out is shown, and the driver is not asked for all the time", async () => {
     host.on(["modprobe"], { exitCode: 1, stderr: "Module softdog not found" });
-    const made = care();
+    const made = supervisor();
     await assert.rejects(made.arm(), { reason: "WatchdogMissing" });
     assert.match(made.problem ?? "", /no \/dev\/watchdog0.*softdog not found.*spec.watchdog/);
     now += 5_000;
@@ -178,7 +178,7 @@ describe("the keeper of a node", () => {
   it("is armed with what was said before, and only while hosts may have it", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     await host.writeFileAtomic("/etc/quorate/keeper.json", '{"timeoutSeconds": 60}', { mode: 0o644 });
-    const made = care();
+    const made = supervisor();
     await made.keep();
     assert.equal(made.longestTimeoutSeconds, 0, "closed for certain");
     for (const hosts of [10, undefined]) {
@@ -196,9 +196,9 @@ describe("the keeper of a node", () => {
   it("takes the time-out that was accepted from the status, never that of the spec", async () => {
     const config = { watchdogTimeoutSeconds: 10 };
     const cluster = { spec: { ha: { watchdogTimeoutSeconds: 60 } }, status: { config, timings: {} } };
-    const made = care({
+    const made = supervisor({
       caches: { ...caches, cluster: () => cluster } as unknown as NodeCaches,
-      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncSight,
+      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncObserver,
     });
     host.on([], "");
     await made.keep();
@@ -218,9 +218,9 @@ describe("the keeper of a node", () => {
   it("is asked each time, and what is installed is looked up when something else is wanted, or after a while", async () => {
     const config = { watchdogTimeoutSeconds: 10 };
     const cluster = { spec: { ha: {} }, status: { config, timings: { quorumProofAge: { milliseconds: 1000 } } } };
-    const made = care({
+    const made = supervisor({
       caches: { ...caches, cluster: () => cluster } as unknown as NodeCaches,
-      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncSight,
+      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncObserver,
     });
     host.on([], "").on(["systemctl", "--no-ask-password", "show"], "ActiveState=active\nLoadState=loaded\n");
     // It is brought there, and does not say which release it is.
@@ -240,9 +240,9 @@ describe("the keeper of a node", () => {
 
   it("is told of a renewal again after an installation, which may have replaced it", async () => {
     const status = { config: { watchdogTimeoutSeconds: 10 }, timings: { quorumProofAge: { milliseconds: 1000 } } };
-    const made = care({
+    const made = supervisor({
       caches: { ...caches, cluster: () => ({ spec: { ha: {} }, status }) } as unknown as NodeCaches,
-      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncSight,
+      corosync: { status: { running: { tokenMilliseconds: 3650, consensusMilliseconds: 4380 } } } as CorosyncObserver,
     });
     host.on([], "").on(["systemctl", "--no-ask-password", "show"], "ActiveState=active\nLoadState=loaded\n");
     await assert.rejects(made.keep(), { reason: "KeeperNotStarted" });
@@ -254,7 +254,7 @@ describe("the keeper of a node", () => {
 
   it("says why its device cannot be armed, until it can, and not that corosync is waited for", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
-    const made = care();
+    const made = supervisor();
     refusal = { reason: "NoQuorumProof", message: "in use" };
     await assert.rejects(made.arm(), { reason: "NoQuorumProof" });
     assert.equal(made.armingProblem, undefined);
@@ -274,13 +274,13 @@ describe("the keeper of a node", () => {
     await host.writeFileAtomic(UNIT_PATH, "unit", { mode: 0o644 });
     await host.writeFileAtomic(AUTHKEY_PATH, "key", { mode: 0o600 });
     mkdirSync(host.path("/var/lib/corosync"), { recursive: true });
-    const keeper = care();
+    const keeper = supervisor();
     await keeper.keep();
-    let looked: string[] = [];
-    const look = async () => {
-      looked = here;
+    let observed: string[] = [];
+    const observe = async () => {
+      observed = here;
     };
-    const guests = { look, here: () => looked } as unknown as GuestWatch;
+    const guests = { observe, here: () => observed } as unknown as GuestWatch;
     return { keeper, made: new Membership({ node: "n1", host, clock, log, caches, corosync, keeper, guests, key }) };
   };
 
@@ -404,7 +404,7 @@ it("tells the keeper when a quorum override ends, and takes that back only when 
   const spec: Record<string, object | undefined> = { ha: {}, quorumOverride: { expirationTime } };
   const status = { observedGeneration: 2, config: { expectedVotes: 5, overrideRisk: { version: 7 } } };
   const running = { configVersion: 7 };
-  const care = new KeeperCare({
+  const supervisor = new KeeperSupervisor({
     host: Object.assign(files, { keeper }),
     clock: { elapsedMs: () => 0, wallMs: () => 20_000 },
     caches: { cluster: () => ({ metadata: { generation: 2 }, spec, status }) },
@@ -412,14 +412,14 @@ it("tells the keeper when a quorum override ends, and takes that back only when 
     log,
     goesDown: () => false,
     onChange: () => {},
-  } as unknown as KeeperCareOptions);
-  await care.keep();
-  await care.keep();
+  } as unknown as KeeperSupervisorOptions);
+  await supervisor.keep();
+  await supervisor.keep();
   assert.deepEqual(limit, { expirationTime, endsAtMs: 40_500, neededVotes: 3 });
   spec.quorumOverride = undefined;
-  await care.keep();
+  await supervisor.keep();
   assert.notEqual(limit, undefined);
   running.configVersion = 8;
-  await care.keep();
+  await supervisor.keep();
   assert.equal(limit, undefined);
 });

@@ -4,7 +4,7 @@ import { classify } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import { runsForCertainOn } from "./step/index.ts";
 
-export interface StrayCareOptions {
+export interface StraySupervisorOptions {
   readonly node: string;
   readonly clock: Clock;
   readonly log: Logger;
@@ -26,17 +26,17 @@ const RETRY_MS = 2_000;
  * was decided on outdated objects. Two processes that write the same disks destroy the data. So the guest is killed at once, and if that fails,
  * the watchdog resets the host.
  */
-export class StrayCare {
-  readonly #options: StrayCareOptions;
+export class StraySupervisor {
+  readonly #options: StraySupervisorOptions;
   readonly #tried = new Map<string, { since?: number; at: number; runs: boolean }>();
   readonly #abort = new AbortController();
 
-  constructor(options: StrayCareOptions) {
+  constructor(options: StraySupervisorOptions) {
     this.#options = options;
   }
 
   /** Called once a round; waits for nothing. */
-  look(strays: readonly string[], expire: (why: string) => Promise<void>): void {
+  reconcile(strays: readonly string[], expire: (why: string) => Promise<void>): void {
     const now = this.#options.clock.elapsedMs();
     for (const [name, { runs }] of this.#tried) if (!runs && !strays.includes(name)) this.#tried.delete(name);
     for (const name of strays) {

@@ -3,7 +3,7 @@ import type { Clock } from "../../lib/clock.ts";
 import { classify, QuorateError } from "../../lib/errors.ts";
 import type { Logger } from "../../lib/log.ts";
 import type { NodeCaches } from "../caches.ts";
-import type { CorosyncSight } from "../corosync/index.ts";
+import type { CorosyncObserver } from "../corosync/index.ts";
 import type { Host, Release } from "../host/index.ts";
 import { Recheck } from "../runtime/index.ts";
 import { removeShutdownUnit } from "../shutdown/index.ts";
@@ -12,13 +12,13 @@ import { allowSleep, forbidSleep } from "./sleep-targets.ts";
 import { watchdogHolder } from "./watchdog-holder.ts";
 import { ensureWatchdogDevice } from "./watchdog-module.ts";
 
-export interface KeeperCareOptions {
+export interface KeeperSupervisorOptions {
   readonly host: Host;
   readonly clock: Clock;
   readonly log: Logger;
   readonly release: Release;
   readonly caches: NodeCaches;
-  readonly corosync: CorosyncSight;
+  readonly corosync: CorosyncObserver;
   /** The host is going down. Then nothing is installed. */
   readonly goesDown: () => boolean;
   /**
@@ -44,8 +44,8 @@ function isOfTheDevice(reason: string): boolean {
 }
 
 /** Keeps the keeper of this host installed with the cluster's timings, and passes on the LRM's orders to it. */
-export class KeeperCare {
-  readonly #options: KeeperCareOptions;
+export class KeeperSupervisor {
+  readonly #options: KeeperSupervisorOptions;
   readonly #client: KeeperClient;
   #status: KeeperStatus | undefined;
   #hasToldRenewal = false;
@@ -68,7 +68,7 @@ export class KeeperCare {
   #sleepForbidden: boolean | undefined;
   readonly #installed: Recheck;
 
-  constructor(options: KeeperCareOptions) {
+  constructor(options: KeeperSupervisorOptions) {
     this.#options = options;
     this.#installed = new Recheck(options.clock, INSTALLED_MS);
     this.#client = new KeeperClient(options.host.keeper ?? options.host.path(SOCKET_PATH), {

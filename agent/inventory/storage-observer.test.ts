@@ -4,7 +4,7 @@ import { rfc3339 } from "../../kube/index.ts";
 import { ManualClock } from "../../kube/testing/manual-clock.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import type { StorageDriver, VolumeId } from "../storage/index.ts";
-import { StorageSight } from "./storage-sight.ts";
+import { StorageObserver } from "./storage-observer.ts";
 
 /** A pool with the volumes of vmids 100 and 101. */
 function pool(overrides: object = {}) {
@@ -19,22 +19,22 @@ function pool(overrides: object = {}) {
     ...overrides,
   } as unknown as StorageDriver;
   const clock = new ManualClock();
-  const sight = new StorageSight("tank", clock);
-  return { asked, clock, sight, read: () => sight.read(driver, true) };
+  const observer = new StorageObserver("tank", clock);
+  return { asked, clock, observer, read: () => observer.read(driver, true) };
 }
 
 test("after the first listing, only volumes that have changed are inspected", async () => {
-  const { asked, sight, read } = pool();
+  const { asked, observer, read } = pool();
   await read();
   await read();
-  sight.changed(101);
+  observer.changed(101);
   await read();
   assert.deepEqual(asked, [[100, 101], [101]]);
 });
 
 test("a damaged volume or branch does not fail its pool", async () => {
   const stamp = { run: 3 };
-  const { clock, sight, read } = pool({
+  const { clock, observer, read } = pool({
     branches: { list: async () => JSON.parse("{") },
     inspect: async (ids: VolumeId[]) => {
       if (ids.some(({ vmid }) => vmid === 100)) throw new QuorateError("StorageFailed", "volume.json is damaged");
@@ -43,34 +43,36 @@ test("a damaged volume or branch does not fail its pool", async () => {
   });
   await read();
   await clock.advance(61_000);
-  assert.equal(sight.state, "Available");
+  assert.equal(observer.state, "Available");
   assert.deepEqual(
-    [...sight.volumes.values()].flat().map((volume) => volume.stamp),
+    [...observer.volumes.values()].flat().map((volume) => volume.stamp),
     [undefined, stamp],
   );
 });
 
 test("a healthy pool whose listing fails has not failed, but nothing starts from it", async () => {
-  const { clock, sight, read } = pool({ list: () => Promise.reject(new QuorateError("CommandTimeout", "zfs list")) });
+  const { clock, observer, read } = pool({
+    list: () => Promise.reject(new QuorateError("CommandTimeout", "zfs list")),
+  });
   await read();
   await clock.advance(61_000);
   await read();
-  assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
+  assert.deepEqual([observer.isWell, observer.state], [false, "Available"]);
 });
 
 test("a pool that hangs holds up no reader, and has failed after a minute", async () => {
-  const { clock, sight, read } = pool({ health: () => new Promise(() => {}) });
+  const { clock, observer, read } = pool({ health: () => new Promise(() => {}) });
   const reading = read();
   await clock.advance(59_000);
   await reading;
-  assert.deepEqual([sight.isWell, sight.state], [false, "Available"]);
+  assert.deepEqual([observer.isWell, observer.state], [false, "Available"]);
   await clock.advance(1_000);
-  assert.deepEqual(sight.report, { name: "tank", state: "Suspended" });
+  assert.deepEqual(observer.report, { name: "tank", state: "Suspended" });
 });
 
 test("the time of a failure is since when the pool has answered with its present state", async () => {
   let state = "Missing";
-  const { clock, sight, read } = pool({ health: async () => state });
+  const { clock, observer, read } = pool({ health: async () => state });
   await read();
   await clock.advance(3_600_000);
   state = "Suspended";
@@ -78,5 +80,5 @@ test("the time of a failure is since when the pool has answered with its present
   await read();
   await clock.advance(10_000);
   await read();
-  assert.deepEqual(sight.report, { name: "tank", state, failureTime });
+  assert.deepEqual(observer.report, { name: "tank", state, failureTime });
 });

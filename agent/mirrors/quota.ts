@@ -10,7 +10,7 @@ const FILES_OVERHEAD = 16;
 const SLACK_BYTES = 4 * 1024 * 1024;
 
 /** Ends a peer's stream when it is longer than its volume, or than the room that the peer has left. Nothing of it stays. */
-export class Room {
+export class Quota {
   readonly #parts: MirrorParts;
   /** The streams that are under way on this node. */
   readonly #streams = new Set<{ readonly peer: string; bytes: number }>();
@@ -29,7 +29,7 @@ export class Room {
   async #receive({ peer, name }: Sender, grant: Grant, volume: SizedVolume, stream: StreamOf): Promise<Receiving> {
     const { replication } = driverOf(this.#parts, volume);
     const leftBytes =
-      grant.roomBytes === undefined ? Infinity : grant.roomBytes - (await usedBy(grant.volumes, this.#parts));
+      grant.quotaBytes === undefined ? Infinity : grant.quotaBytes - (await usedBy(grant.volumes, this.#parts));
     const mostBytes = volume.sizeBytes * (stream.isFileSystem ? FILES_OVERHEAD : OVERHEAD) + SLACK_BYTES;
     const what = `volume "${volume.volume}" of guest "${name}"`;
     if (leftBytes <= 0) throw notAccepted(peer, `more data for ${what}`, "room");
@@ -60,8 +60,8 @@ export class Room {
         this.#streams.delete(counted);
         await receiving.discard();
         // A stream that begins anew drops what was kept for resuming.
-        const { resumes: _, ...anew } = stream;
-        if (isRefused) await (await replication.receive(volume, anew)).discard();
+        const { resumes: _, ...fromScratch } = stream;
+        if (isRefused) await (await replication.receive(volume, fromScratch)).discard();
       },
     };
   }

@@ -2,7 +2,7 @@ import type { ClusterNode, ClusterNodeStatus } from "../../crds/index.ts";
 import type { EventRecorder } from "../../kube/index.ts";
 import type { ResetWatch } from "./reset-watch.ts";
 
-export interface NodeNewsOptions {
+export interface NodeEventsOptions {
   readonly events: Pick<EventRecorder, "event">;
   readonly reset: Pick<ResetWatch, "resetOf">;
   readonly self: () => ClusterNode | undefined;
@@ -12,10 +12,10 @@ export interface NodeNewsOptions {
  * Events about changes of this node's status: the host was reset, a storage has failed, or the agent's client certificate ends soon. Each compares the new status with
  * the one on the API server. So a restarted agent does not repeat an event.
  */
-export class NodeNews {
-  readonly #options: NodeNewsOptions;
+export class NodeEvents {
+  readonly #options: NodeEventsOptions;
 
-  constructor(options: NodeNewsOptions) {
+  constructor(options: NodeEventsOptions) {
     this.#options = options;
   }
 
