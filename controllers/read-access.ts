@@ -70,7 +70,7 @@ function planAccess(snapshot: Snapshot, { roleName: name, grant }: Access, facts
         ? []
         : [apply(BINDINGS, { metadata, roleRef, subjects }, name)]),
     ),
-    lookAgainMs: REPAIR_MS,
+    requeueAfterMs: REPAIR_MS,
   };
 }
 

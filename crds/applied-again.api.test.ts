@@ -55,13 +55,13 @@ describe("manifests that are applied again", { skip }, () => {
     const example = load(readFileSync(join(examples, "guest.yaml"), "utf8")) as { spec: { initialNodeName?: string } };
     const { initialNodeName: _, ...plain } = example.spec;
     const variants = [{ vmid: 100 }, { vmid: 100, initialNodeName: "n3" }, { initialNodeName: "gone" }, {}];
-    for (const [index, wishes] of variants.entries())
+    for (const [index, settings] of variants.entries())
       for (const way of LONG ? ways : ways.slice(index, index + 1)) {
-        const manifest = { ...example, spec: { ...plain, ...wishes } };
+        const manifest = { ...example, spec: { ...plain, ...settings } };
         assert.equal(
           await kubectl([...way, "-f", "-"], manifest),
           undefined,
-          `${way.join(" ")} ${JSON.stringify(wishes)}`,
+          `${way.join(" ")} ${JSON.stringify(settings)}`,
         );
       }
     assert.deepEqual(await given(), ["n2", 100]);

@@ -81,11 +81,11 @@ export {
   ADOPT_ANNOTATION,
   ADOPTED,
   adoptOn,
-  beginAnew,
   chosenNodeOf,
   decidedOf,
   exportedUidOf,
   isAdopted,
+  startAsNew,
 } from "./rules/adoption.ts";
 export {
   BACKUP_IN_USE_LABEL,

@@ -181,7 +181,7 @@ export class LeaderElection {
           this.#follow(rival.holder);
           await this.#sleepOr(Math.min(leftMs, this.#renewMs), wake.promise);
           // A watch reports every renewal of the leader. A silent watch may hang, so the Lease is then read directly.
-          if (rival.lookedAgeMs() > this.#renewMs * 1.5) await this.#look(rival);
+          if (rival.observedAgeMs() > this.#renewMs * 1.5) await this.#observe(rival);
         } else if (await this.#take(rival)) return true;
         else await this.#clock.sleep(jittered(this.#renewMs, random), stop).catch(() => {});
       }
@@ -198,7 +198,7 @@ export class LeaderElection {
     this.#options.onFollow?.(leader);
   }
 
-  async #look(rival: Rival): Promise<void> {
+  async #observe(rival: Rival): Promise<void> {
     const { client, namespace, name } = this.#options;
     const call = { timeoutMs: this.#deadlineMs / 3, signal: this.#stopping.signal };
     try {

@@ -86,12 +86,12 @@ export class EventRecorder {
     this.#log = (options.log ?? processLog("kube")).child({ events: options.controller });
   }
 
-  event(happening: EventInput): void {
+  event(input: EventInput): void {
     try {
-      this.#note(happening);
+      this.#note(input);
     } catch (error) {
       dropped.inc({ why: "Error" });
-      this.#log.error({ err: classify(error), reason: happening.reason }, "an event could not be noted");
+      this.#log.error({ err: classify(error), reason: input.reason }, "an event could not be noted");
     }
   }
 
@@ -105,11 +105,11 @@ export class EventRecorder {
     this.#queue.length = 0;
   }
 
-  #note(happening: EventInput): void {
+  #note(input: EventInput): void {
     if (this.#stopping.signal.aborted) return;
     const now = this.#clock.elapsedMs();
     const time = this.#nextTime();
-    const event = this.#build(happening, time);
+    const event = this.#build(input, time);
     const identity = JSON.stringify([
       event.regarding,
       event.related,
@@ -154,8 +154,8 @@ export class EventRecorder {
     return microTime(wallMs).replace(/\d{3}Z$/, `${String(this.#sequence).padStart(3, "0")}Z`);
   }
 
-  #build(happening: EventInput, time: string): Event {
-    const regarding = referenceOf(happening.regarding);
+  #build(input: EventInput, time: string): Event {
+    const regarding = referenceOf(input.regarding);
     // The name must stay a DNS name, which ends in a letter or digit before each dot.
     const name = (regarding.name ?? "unknown").slice(0, 200).replace(/[^a-z0-9]+$/, "");
     return {
@@ -169,12 +169,12 @@ export class EventRecorder {
       eventTime: time,
       reportingController: this.#options.controller,
       reportingInstance: this.#options.instance.slice(0, 128),
-      action: happening.action.slice(0, 128),
-      reason: happening.reason.slice(0, 128),
+      action: input.action.slice(0, 128),
+      reason: input.reason.slice(0, 128),
       regarding,
-      ...(happening.related === undefined ? {} : { related: referenceOf(happening.related) }),
-      note: happening.note.length > NOTE_LIMIT ? `${happening.note.slice(0, NOTE_LIMIT - 1)}…` : happening.note,
-      type: happening.type,
+      ...(input.related === undefined ? {} : { related: referenceOf(input.related) }),
+      note: input.note.length > NOTE_LIMIT ? `${input.note.slice(0, NOTE_LIMIT - 1)}…` : input.note,
+      type: input.type,
     };
   }
 

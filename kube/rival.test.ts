@@ -52,6 +52,6 @@ describe("the Lease in another's hands", () => {
     await clock.advance(2_000);
     rival.observe(lease(5, "b", 1));
     assert.equal(rival.lease?.metadata.resourceVersion, "6");
-    assert.equal(rival.lookedAgeMs(), 2_000);
+    assert.equal(rival.observedAgeMs(), 2_000);
   });
 });

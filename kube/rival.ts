@@ -11,7 +11,7 @@ export class Rival {
   readonly #self: string;
   readonly #leaseMs: number;
   readonly #gapMs: number;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #observedMs = Number.NEGATIVE_INFINITY;
   #lease: Lease | undefined;
   #holder = "";
   #holderLeaseMs = 0;
@@ -41,15 +41,15 @@ export class Rival {
     if (lease === undefined && this.#lease === undefined) return;
     if (lease !== undefined && this.#lease !== undefined && revision(lease) <= revision(this.#lease)) return;
     this.#know(lease);
-    this.#lookedMs = this.#clock.elapsedMs();
+    this.#observedMs = this.#clock.elapsedMs();
   }
 
   /** A Lease that was read from the store just now. It counts even if a later revision was seen before: then the store went back in time. */
   read(lease: Lease | undefined): void {
     const known = this.#lease;
     const now = this.#clock.elapsedMs();
-    const missed = now - this.#lookedMs > this.#gapMs;
-    this.#lookedMs = now;
+    const missed = now - this.#observedMs > this.#gapMs;
+    this.#observedMs = now;
     if (lease === undefined ? known === undefined : this.#isAsSeen(lease)) {
       if (missed) this.#sinceMs = now;
       return;
@@ -60,8 +60,8 @@ export class Rival {
   }
 
   /** How long ago it was last looked at. */
-  lookedAgeMs(): number {
-    return this.#clock.elapsedMs() - this.#lookedMs;
+  observedAgeMs(): number {
+    return this.#clock.elapsedMs() - this.#observedMs;
   }
 
   /** How long to wait before the Lease may be taken: our own duration, or the one in the Lease, whichever is longer. */

@@ -52,7 +52,7 @@ export function backupsController(): Controller<never, Record<never, never>> {
           ...planBackups(world),
           ...open.map((restore) => attempt(() => inOrder(...planRestore(world, restore)))),
         ),
-        lookAgainMs: isBusy ? BUSY_MS : MINUTE_MS - (wallMs % MINUTE_MS),
+        requeueAfterMs: isBusy ? BUSY_MS : MINUTE_MS - (wallMs % MINUTE_MS),
       };
     },
   };
@@ -61,9 +61,9 @@ export function backupsController(): Controller<never, Record<never, never>> {
 function worldOf(snapshot: Snapshot, wallMs: number): World {
   const agents = snapshot.agents();
   const isLost = (node: string) => {
-    const sight = agents.get(node)?.sight;
-    return sight?.state === "Silent" ? sight.forSeconds >= 60 : sight?.state !== "Alive";
+    const liveness = agents.get(node)?.liveness;
+    return liveness?.state === "Silent" ? liveness.forSeconds >= 60 : liveness?.state !== "Alive";
   };
-  const alive = [...agents].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : [])).toSorted();
+  const alive = [...agents].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : [])).toSorted();
   return { ...snapshot, backupsOf: Map.groupBy(snapshot.backups, ({ spec }) => spec.guestName), alive, isLost, wallMs };
 }

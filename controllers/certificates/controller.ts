@@ -52,7 +52,7 @@ export function authorityController(options: CertificatesOptions): Controller<ne
       const retired = clusters.flatMap(({ metadata }) => metadata.annotations?.[RETIRE_AUTHORITY_ANNOTATION] ?? []);
       const decided = decideAuthority(namespace, releaseNamespace, authority, newAuthority, retired);
       if ("needs" in decided) return decided;
-      return "first" in decided ? { work: decided.first, lookAgainMs: 0 } : { work: decided.work };
+      return "first" in decided ? { work: decided.first, requeueAfterMs: 0 } : { work: decided.work };
     },
   };
 }
@@ -118,7 +118,7 @@ export function planRequest(
   if (authority === undefined) return { needs: ["authority"] };
   const decided = decideAuthority(namespace, releaseNamespace, authority, facts.newAuthority);
   if ("needs" in decided) return decided;
-  if ("first" in decided) return { work: decided.first, lookAgainMs: 0 };
+  if ("first" in decided) return { work: decided.first, requeueAfterMs: 0 };
   if (certificate === undefined) return { needs: ["certificate"] };
   const { name, uid } = request.metadata;
   const signed = { metadata: { uid }, status: { certificate: Buffer.from(certificate).toString("base64") } };

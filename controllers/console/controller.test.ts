@@ -12,18 +12,18 @@ test("a session that is served stays until the time limit; the others go at the 
   const served = session("served", "n1", { publicKey: "k" });
   const others = [session("unanswered", "n1"), session("lost", "n2", { publicKey: "k" }), session("typo", "n9")];
   const agents = new Map<string, AgentReport>([
-    ["n1", { sight: { state: "Alive" }, fenced: false }],
-    ["n2", { sight: { state: "Fenced" }, fenced: true }],
+    ["n1", { liveness: { state: "Alive" }, fenced: false }],
+    ["n2", { liveness: { state: "Fenced" }, fenced: true }],
   ]);
   let memory: ReadonlyMap<string, number> | undefined;
-  const look = (elapsedMs: number, sessions: ConsoleSession[]) => {
+  const reconcile = (elapsedMs: number, sessions: ConsoleSession[]) => {
     const plan = planCleanUp({ clusters: [], agents: () => agents }, memory, { elapsedMs }, { sessions });
     assert.ok("work" in plan);
     memory = plan.memory;
     return plan.work;
   };
   const deleting = (...sessions: ConsoleSession[]) => apart(...sessions.map((one) => remove(CONSOLE_SESSIONS, one)));
-  assert.deepEqual(look(0, [served, ...others]), deleting());
-  assert.deepEqual(look(120_000, [served, ...others]), deleting(...others));
-  assert.deepEqual(look(SESSION_LIMIT_MS, [served]), deleting(served));
+  assert.deepEqual(reconcile(0, [served, ...others]), deleting());
+  assert.deepEqual(reconcile(120_000, [served, ...others]), deleting(...others));
+  assert.deepEqual(reconcile(SESSION_LIMIT_MS, [served]), deleting(served));
 });

@@ -3,7 +3,7 @@ import { type KubeApi, remove } from "../../kube/index.ts";
 import { apart, type Controller, type Moment, type Plan, type Snapshot } from "../runtime/index.ts";
 
 /** Sessions are few and nothing waits for their deletion. So they are listed now and then, not watched. */
-const LOOK_EVERY_MS = 120_000;
+const REQUEUE_MS = 120_000;
 
 interface Facts {
   readonly sessions: readonly ConsoleSession[];
@@ -31,9 +31,9 @@ export function planCleanUp(
   if (sessions === undefined) return { needs: ["sessions"] };
   const seen = new Map(sessions.map(({ metadata: { uid = "" } }) => [uid, before?.get(uid) ?? elapsedMs]));
   const isOver = ({ metadata: { uid = "" }, spec, status }: ConsoleSession) => {
-    const isServed = status?.publicKey !== undefined && agents().get(spec.nodeName)?.sight.state === "Alive";
-    return elapsedMs - (seen.get(uid) ?? elapsedMs) >= (isServed ? SESSION_LIMIT_MS : LOOK_EVERY_MS / 2);
+    const isServed = status?.publicKey !== undefined && agents().get(spec.nodeName)?.liveness.state === "Alive";
+    return elapsedMs - (seen.get(uid) ?? elapsedMs) >= (isServed ? SESSION_LIMIT_MS : REQUEUE_MS / 2);
   };
   const work = apart(...sessions.filter(isOver).map((session) => remove(CONSOLE_SESSIONS, session)));
-  return clusters.length + sessions.length === 0 ? { work } : { work, memory: seen, lookAgainMs: LOOK_EVERY_MS };
+  return clusters.length + sessions.length === 0 ? { work } : { work, memory: seen, requeueAfterMs: REQUEUE_MS };
 }

@@ -48,6 +48,6 @@ function planControlPlane(snapshot: Snapshot, now: Moment, { controlPlane }: Par
   const write = applyStatus(CLUSTERS, { metadata: identityOf(cluster), status }, MANAGERS.controlPlane);
   return {
     work: ownStatusDiffers(cluster.status, status, ["controlPlaneNodes"], [REDUNDANT]) ? write : NOTHING,
-    lookAgainMs: finding ? ON_HOSTS_EVERY_MS : ELSEWHERE_EVERY_MS,
+    requeueAfterMs: finding ? ON_HOSTS_EVERY_MS : ELSEWHERE_EVERY_MS,
   };
 }

@@ -35,12 +35,12 @@ export function runDrain(parts: DrainParts): RunningController {
     if (kubeNode?.spec?.unschedulable !== true && looksDrained(known))
       kubeNode = await client.get(NODES, { name: host }, { signal });
     const objectsOf = (namespace: string) => objectsIn(caches, namespace);
-    const sight = { ...known, kubeNode, objectsOf, drained, wallMs: clock.wallMs() };
-    const { work, isDrained, lookAgainMs } = planDrain(sight, parts);
+    const view = { ...known, kubeNode, objectsOf, drained, wallMs: clock.wallMs() };
+    const { work, isDrained, requeueAfterMs } = planDrain(view, parts);
     if (isDrained) drained.add(host);
     else drained.delete(host);
     await carryOut(work, { ...parts, log }, signal);
-    return lookAgainMs === undefined ? undefined : { requeueAfterMs: lookAgainMs };
+    return requeueAfterMs === undefined ? undefined : { requeueAfterMs: requeueAfterMs };
   };
   const onError = (host: string, error: QuorateError) => {
     if (error.class === "transient" || error instanceof ConflictError || !pods.synced) return;

@@ -16,7 +16,7 @@ function drain(change: (view: any) => void = () => {}): string {
   n1.status.conditions.push(condition("Drained", "False", "Before"));
   change(view);
   const labels = { "quorate.dev/cluster-namespace": "lab" };
-  const sight = {
+  const drainView = {
     kubeNode: { metadata: { name: "n1", labels }, spec: { unschedulable: true } },
     pod: { metadata: { name: "quorate-drain-n1", deletionTimestamp: "now", finalizers: ["quorate.dev/drain"] } },
     nodes: [n1],
@@ -24,7 +24,7 @@ function drain(change: (view: any) => void = () => {}): string {
     drained: new Set(view.drained),
     wallMs: 0,
   };
-  const writes = flat(planDrain(sight as never, { releaseNamespace: "quorate-system", drainImage: "image" }).work);
+  const writes = flat(planDrain(drainView as never, { releaseNamespace: "quorate-system", drainImage: "image" }).work);
   const { reason, message } = findCondition(writes[0].object, "Drained") ?? {};
   return `${writes.some(({ verb }) => verb === "patch") ? "released" : "held"}, ${reason}: ${message}`;
 }

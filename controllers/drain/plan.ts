@@ -27,7 +27,7 @@ import { apart, inOrder, NOTHING, tell, type Work } from "../runtime/index.ts";
 import { FINALIZER, podFor } from "./pod.ts";
 import { remainingOn, remainingText, type Surroundings } from "./remaining.ts";
 
-export interface HostSight {
+export interface DrainView {
   /** Undefined: there is none, or it has no label that gives it to a cluster. */
   readonly kubeNode: Node | undefined;
   /** The ClusterNodes of the host's name, in all namespaces. */
@@ -48,19 +48,19 @@ export interface DrainSettings {
 export interface DrainPlan {
   readonly work: Work;
   readonly isDrained?: boolean;
-  readonly lookAgainMs?: number;
+  readonly requeueAfterMs?: number;
 }
 
 const WHILE_WAITING_MS = 1_000;
 const WHILE_DRAINED_MS = 10_000;
 
 /** The pod was evicted, or was so before. This counts only while the Node is cordoned. */
-export function looksDrained({ pod, nodes }: Pick<HostSight, "pod" | "nodes">): boolean {
+export function looksDrained({ pod, nodes }: Pick<DrainView, "pod" | "nodes">): boolean {
   return pod?.metadata.deletionTimestamp !== undefined || nodes.some((node) => findCondition(node, DRAINED));
 }
 
-export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
-  const { kubeNode, nodes, pod, wallMs } = sight;
+export function planDrain(view: DrainView, { releaseNamespace, drainImage }: DrainSettings): DrainPlan {
+  const { kubeNode, nodes, pod, wallMs } = view;
   // Only the label counts: whoever may write a ClusterNode in some namespace must not hold up the drains of any Node.
   const namespace = kubeNode?.metadata.labels?.[CLUSTER_NAMESPACE_LABEL];
   const node = nodes.find(({ metadata }) => metadata.namespace === namespace);
@@ -70,7 +70,7 @@ export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: Dr
 
   const isCordoned = kubeNode.spec?.unschedulable === true;
   const isDraining = isCordoned && looksDrained({ pod, nodes: [node] });
-  const drained = isDraining ? drainedOf(node, sight) : undefined;
+  const drained = isDraining ? drainedOf(node, view) : undefined;
   const findings = [...(isCordoned ? [cordoned(node)] : []), ...(drained ? [drained] : [])];
   const holds = drained?.status === "False";
   const keepPod = (): Work => {
@@ -88,7 +88,9 @@ export function planDrain(sight: HostSight, { releaseNamespace, drainImage }: Dr
     ...clearOthers(node),
     inOrder(show(node, findings, wallMs), ...news(node, pod, drained), keepPod()),
   );
-  return isDraining ? { work, isDrained: !holds, lookAgainMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS } : { work };
+  return isDraining
+    ? { work, isDrained: !holds, requeueAfterMs: holds ? WHILE_WAITING_MS : WHILE_DRAINED_MS }
+    : { work };
 }
 
 function cordoned({ metadata: { name } }: ClusterNode): Finding {
@@ -96,27 +98,27 @@ function cordoned({ metadata: { name } }: ClusterNode): Finding {
   return { type: CORDONED, status: "True", reason: "NodeCordoned", message };
 }
 
-function drainedOf(node: ClusterNode, sight: HostSight): Finding {
+function drainedOf(node: ClusterNode, view: DrainView): Finding {
   const { name } = node.metadata;
-  const wait = waitOf(node, sight);
+  const wait = waitOf(node, view);
   if (wait !== undefined) return { type: DRAINED, status: "False", ...wait };
   const message = `no guest runs here; the maintenance lasts until kubectl uncordon ${name}`;
   return { type: DRAINED, status: "True", reason: "Drained", message };
 }
 
-function waitOf(node: ClusterNode, sight: HostSight): Pick<Finding, "reason" | "message"> | undefined {
+function waitOf(node: ClusterNode, view: DrainView): Pick<Finding, "reason" | "message"> | undefined {
   const { name, namespace = "" } = node.metadata;
-  const objects = sight.objectsOf(namespace);
-  const remaining = remainingOn(name, objects, sight.wallMs);
+  const objects = view.objectsOf(namespace);
+  const remaining = remainingOn(name, objects, view.wallMs);
   const message = `the drain waits: ${remainingText(remaining)}`;
   if (remaining.some(({ isStuck }) => isStuck)) return { reason: "GuestsCannotLeave", message };
   if (remaining.length > 0) return { reason: "GuestsLeaving", message };
   // A drain that has ended cannot be taken back, so the host goes on counting as gone.
-  if (objects.cluster === undefined || sight.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
+  if (objects.cluster === undefined || view.drained.has(name) || findCondition(node, DRAINED)?.status === "True")
     return undefined;
-  const risk = quorumRisk(node, objects, sight);
+  const risk = quorumRisk(node, objects, view);
   if (risk !== undefined) return { reason: "QuorumAtRisk", message: `the drain waits: ${risk}` };
-  const etcdRisk = whyEtcdNeeds(name, { ...objects, wallMs: sight.wallMs }, sight.drained);
+  const etcdRisk = whyEtcdNeeds(name, { ...objects, wallMs: view.wallMs }, view.drained);
   if (etcdRisk !== undefined) return { reason: "EtcdAtRisk", message: `the drain waits: ${etcdRisk}` };
   if (node.status?.state === "Online" && findCondition(node, "AgentReady")?.status === "True")
     return {
@@ -130,7 +132,7 @@ function waitOf(node: ClusterNode, sight: HostSight): Pick<Finding, "reason" | "
 function quorumRisk(
   node: ClusterNode,
   { cluster, nodes }: Surroundings,
-  { drained, wallMs }: HostSight,
+  { drained, wallMs }: DrainView,
 ): string | undefined {
   const { quorum } = cluster?.status ?? {};
   const { quorate, expectedVotes = 0, neededVotes = 1 } = quorum ?? {};

@@ -50,7 +50,7 @@ export function drillsController(): Controller<never, Record<never, never>> {
 }
 
 /** All that a drill needs is in its status, so any leader can go on with it. A clone that no running drill names is removed. */
-export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; lookAgainMs: number | undefined } {
+export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; requeueAfterMs: number | undefined } {
   const tests = snapshot.failoverTests;
   const running = tests.flatMap(({ status }) => status?.current?.cloneName ?? []);
   // One at a time, so that drills take the room of one guest at most.
@@ -60,7 +60,7 @@ export function planDrills(snapshot: Snapshot, wallMs: number): { work: Work; lo
   const works = tests.map((test) => step(test, snapshot, test === next, wallMs));
   return {
     work: apart(...works, ...left.map(removal)),
-    lookAgainMs:
+    requeueAfterMs:
       tests.length === 0 ? undefined : Math.min(600_000, ...times.filter((at) => at > wallMs).map((at) => at - wallMs)),
   };
 }

@@ -32,7 +32,7 @@ function snapshot(guests: readonly Guest[], more: object = {}): Snapshot {
     inventories: [],
     leases: [],
     migrations: [],
-    agents: () => new Map(names.map((name) => [name, { sight: { state: "Alive" } } as AgentReport])),
+    agents: () => new Map(names.map((name) => [name, { liveness: { state: "Alive" } } as AgentReport])),
     config: { metadata: { name: "quorate-corosync", resourceVersion: "3" } },
     ...more,
   } as unknown as Snapshot;

@@ -39,7 +39,7 @@ export interface GuestsFacts {
 }
 
 /** While a guest has no node, everything that it may wait for is looked at this often. */
-const LOOK_AGAIN_MS = 2_000;
+const REQUEUE_MS = 2_000;
 
 /** Gives each guest its number and its first node. Later the CRM moves it. */
 export function guestsController(client: Pick<KubeApi, "list">): Controller<never, GuestsFacts> {
@@ -79,7 +79,7 @@ export function planGuests(
   const cluster = theCluster(snapshot.clusters, snapshot.config?.data?.[CLUSTER_UID]);
   // A restored Cluster takes its guests from the hosts, with a person's consent.
   if (cluster === undefined || !isAdopted(cluster)) return { work: NOTHING };
-  const alive = [...snapshot.agents()].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
+  const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const now = { ...snapshot, ...present, cluster, wallMs, alive: new Set(alive) };
   const verdicts = decidePlaces(now);
   const gives = [...verdicts.values()].some((verdict) => "given" in verdict) || now.guests.some(lacksNumber);
@@ -94,7 +94,7 @@ export function planGuests(
       gives ? attempt(() => give(now, verdicts, wall)) : NOTHING,
       ...now.guests.flatMap((guest) => say(guest, verdicts.get(guest.metadata.name), wall)),
     ),
-    ...(verdicts.size === 0 ? {} : { lookAgainMs: LOOK_AGAIN_MS }),
+    ...(verdicts.size === 0 ? {} : { requeueAfterMs: REQUEUE_MS }),
   };
 }
 

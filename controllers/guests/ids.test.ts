@@ -6,16 +6,16 @@ import { fc } from "../../lib/testing/properties.ts";
 import { allocateVmids } from "./ids.ts";
 
 /** A guest with a node. @param vmid that it has */
-const guest = (name: string, vmid?: number, created = "2026-01-01T00:00:00Z", wish?: number): Guest => ({
+const guest = (name: string, vmid?: number, created = "2026-01-01T00:00:00Z", requested?: number): Guest => ({
   apiVersion: API_VERSION,
   kind: "Guest",
   metadata: { name, creationTimestamp: created },
   ...defaulted<Guest>("Guest", {
-    spec: { service: { unit: "x.service" }, ...(wish === undefined ? {} : { vmid: wish }) },
+    spec: { service: { unit: "x.service" }, ...(requested === undefined ? {} : { vmid: requested }) },
   }),
   status: { nodeName: "n1", ...(vmid === undefined ? {} : { vmid }) },
 });
-const asks = (name: string, wish: number) => guest(name, undefined, undefined, wish);
+const asks = (name: string, requested: number) => guest(name, undefined, undefined, requested);
 const range = { lower: 100, upper: 105 };
 const vmids = (...guests: Guest[]) => Object.fromEntries(allocateVmids(guests, range).vmids);
 

@@ -19,14 +19,14 @@ export function allocateVmids(
 ): { vmids: Map<string, number>; used: string } {
   const vmids = new Map<string, number>();
   const held = new Set(guests.flatMap(({ status }) => status?.vmid ?? []));
-  const wished = guests.flatMap(({ spec }) => spec.vmid ?? []);
+  const requested = guests.flatMap(({ spec }) => spec.vmid ?? []);
   const before = parseIntervals(used);
-  let taken = joined([...before, ...[...held, ...wished].map(single)]);
+  let taken = joined([...before, ...[...held, ...requested].map(single)]);
   for (const { metadata, spec, status } of [...guests].sort(byAge)) {
     if (status?.nodeName === undefined || status.vmid !== undefined || metadata.deletionTimestamp !== undefined)
       continue;
     const own = reserved.get(metadata.uid) ?? Number.NaN;
-    const isFree = own >= range.lower && own < range.upper && !held.has(own) && !wished.includes(own);
+    const isFree = own >= range.lower && own < range.upper && !held.has(own) && !requested.includes(own);
     const vmid = spec.vmid ?? (isFree ? own : lowestOutside(taken, range.lower));
     if (spec.vmid === undefined ? vmid >= range.upper : held.has(vmid)) continue;
     vmids.set(metadata.name, vmid);

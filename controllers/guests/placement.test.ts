@@ -73,8 +73,8 @@ describe("a new guest", () => {
 
   test("is made where its user wants it, or waits: never elsewhere", () => {
     assert.equal(place(guest("web", { initialNodeName: "n2" }), { guests: [guest("a", {}, "n2")] }), "n2");
-    const wish = guest("web", { initialNodeName: "n1", ...ON_TANK });
-    assert.match(place(wish), /^InitialNodeNotPossible: "n1", which spec.initialNodeName names, has no storage/);
+    const desired = guest("web", { initialNodeName: "n1", ...ON_TANK });
+    assert.match(place(desired), /^InitialNodeNotPossible: "n1", which spec.initialNodeName names, has no storage/);
     assert.match(
       place(guest("web", { initialNodeName: "n9" })),
       /"n9", .*, is no ClusterNode of this namespace; it waits/,

@@ -56,18 +56,18 @@ export class Places {
   /** The wish of its user counts, or nothing: a wish that cannot be met is an obstacle, never another node. */
   choose(guest: Guest): string | Obstacle {
     const { node, verdicts } = place(guest.metadata.name, { node: "", triedNodes: [] }, "recover", this.#for(guest));
-    const { initialNodeName: wish } = guest.spec;
-    if (wish === undefined && node !== undefined) return node;
+    const { initialNodeName: requested } = guest.spec;
+    if (requested === undefined && node !== undefined) return node;
     const found = verdicts();
-    if (wish !== undefined && WISHABLE.has(found.get(wish))) return wish;
+    if (requested !== undefined && WISHABLE.has(found.get(requested))) return requested;
     const { nodes } = this.#around;
     const why = (each: ClusterNode) => this.#words(found.get(each.metadata.name), guest, each);
-    if (wish === undefined) {
+    if (requested === undefined) {
       const message = nodes.map((each) => `"${each.metadata.name}" ${why(each)}`).join("; ");
       return { reason: "NoNodeFits", message: message || "there is no ClusterNode; apply one for each host" };
     }
-    const wished = nodes.find(({ metadata }) => metadata.name === wish);
-    const message = `"${wish}", which spec.initialNodeName names, ${wished === undefined ? "is no ClusterNode of this namespace" : why(wished)}; it waits for that node. To create it elsewhere, name another one or remove the field`;
+    const requestedNode = nodes.find(({ metadata }) => metadata.name === requested);
+    const message = `"${requested}", which spec.initialNodeName names, ${requestedNode === undefined ? "is no ClusterNode of this namespace" : why(requestedNode)}; it waits for that node. To create it elsewhere, name another one or remove the field`;
     return { reason: "InitialNodeNotPossible", message };
   }
 

@@ -120,7 +120,7 @@ describe("templates, with the chart's roles and policies", {
   });
 
   it("a guest that is deleted and applied again gets what its host remembers, unless it is made anew", async () => {
-    for (const [name, vmid, isAnew] of [
+    for (const [name, vmid, isNew] of [
       ["web3", 103, false],
       ["web4", 104, true],
     ]) {
@@ -151,9 +151,9 @@ describe("templates, with the chart's roles and policies", {
         log: processLog("test"),
       });
       await waits(name, /made for an earlier Guest/);
-      await change(GUESTS, name, { metadata: { annotations: { "quorate.dev/adopt": isAnew ? `new/${uid}` : uid } } });
+      await change(GUESTS, name, { metadata: { annotations: { "quorate.dev/adopt": isNew ? `new/${uid}` : uid } } });
       const { spec } = await complete(name);
-      if (isAnew) assert.equal(spec.machine.firmware, "UEFI");
+      if (isNew) assert.equal(spec.machine.firmware, "UEFI");
       else assert.deepEqual(spec, before.spec);
     }
   });

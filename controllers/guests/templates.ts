@@ -20,7 +20,7 @@ import { difference, overridden, rememberedSpec, templateFields } from "./templa
 import { whereaboutsOf } from "./whereabouts.ts";
 
 /** While a guest waits, for agents that fall silent. */
-const LOOK_AGAIN_MS = 2_000;
+const REQUEUE_MS = 2_000;
 const MESSAGE_LENGTH = 1024;
 
 export function templatesController(): Controller<never, Record<never, never>> {
@@ -46,7 +46,7 @@ export function templatesController(): Controller<never, Record<never, never>> {
         ...guests.map((guest) => (awaitsTemplate(guest) ? complete(guest, cluster, snapshot, wall) : override(guest))),
         ...snapshot.templates.map((template) => statusWrite(template, guests, cluster, wall)),
       );
-      return { work, lookAgainMs: guests.some(awaitsTemplate) ? LOOK_AGAIN_MS : undefined };
+      return { work, requeueAfterMs: guests.some(awaitsTemplate) ? REQUEUE_MS : undefined };
     },
   };
 }
@@ -67,7 +67,7 @@ function complete(guest: Guest, cluster: Cluster | undefined, snapshot: Snapshot
     [rememberedSpec(template, name, present) ?? []].flat(),
   );
   if (isAdopted(cluster)) {
-    const alive = [...snapshot.agents()].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
+    const alive = [...snapshot.agents()].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
     const spec = { ...guest.spec, ...overridden(templateFields(taken ?? {}), overrides) } as GuestSpec;
     const whereabouts = whereaboutsOf({ ...guest, spec }, { ...snapshot, alive: new Set(alive) });
     if ("message" in whereabouts) return say(whereabouts.is, whereabouts.message);

@@ -59,7 +59,7 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
   // The decision of a person stays on the object. It does not count any more when this very guest has had disks.
   const hadDisks = annotations?.[PROVISIONED_ANNOTATION] !== undefined || disks.some(({ what }) => what.uid === uid);
   const mayBeNew = places.size === 0 && !hadDisks;
-  if (mayBeNew && decidedOf(guest) === "BeginAnew") return { is: "New" };
+  if (mayBeNew && decidedOf(guest) === "StartAsNew") return { is: "New" };
 
   const missing = hosts.flatMap(({ metadata, status }) => on(metadata.name, status?.sought?.missingStorages));
   const found = adoptGuest(guest, known, disks, missing);
@@ -70,7 +70,9 @@ export function whereaboutsOf(guest: Guest, witnesses: Witnesses): Whereabouts {
         ? notOnHosts(guest, places, silent, hadDisks || hasCopies(guest, witnesses))
         : onHost(guest, found, places, silent, mayBeNew && isOfOthers(found, known, disks));
   const hasChoice = mayBeNew && guest.spec.source?.importedFrom === undefined;
-  return "message" in answer && hasChoice ? { ...answer, message: `${answer.message}. ${orBeginAnew(guest)}` } : answer;
+  return "message" in answer && hasChoice
+    ? { ...answer, message: `${answer.message}. ${orStartAsNew(guest)}` }
+    : answer;
 }
 
 function on<T>(node: string, found: readonly T[] = []): On<T>[] {
@@ -175,6 +177,6 @@ function adoptCommand({ metadata: { name, namespace = "" } }: Guest): string {
   return `kubectl quorate adopt ${name} -n ${namespace}`;
 }
 
-function orBeginAnew(guest: Guest): string {
+function orStartAsNew(guest: Guest): string {
   return `For a new guest with disks of its own: ${adoptCommand(guest)} --as-new`;
 }

@@ -11,20 +11,20 @@ import { type Begun, begunWith, isOverwritten, type Remembered, stateOnRecord } 
 import { unrecoverableNodes } from "./cluster-status.ts";
 import { ClusterWatch, observerInput } from "./cluster-watch.ts";
 import type { ProvenFence } from "./effect-writes.ts";
+import { emitEvent, recordedEvents } from "./emit-events.ts";
 import { failoverNotes } from "./failover-notes.ts";
 import { FenceOrders, fenceRequests } from "./fence-orders.ts";
-import { recordedEvents, tellEvent } from "./happenings.ts";
 import { countLiveMoves, forgetLiveMoves } from "./live-metrics.ts";
 import { CrmMetrics } from "./metrics.ts";
 import { Migrations } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { ObserverInput } from "./observer.ts";
 import { proofWrite } from "./proof-display.ts";
-import { sightOf } from "./readiness.ts";
+import { observationOf } from "./readiness.ts";
 import { type OnRecord, readInventories, readOnRecord } from "./reading.ts";
 import { spentResults } from "./records.ts";
 import { isAtRest } from "./rest.ts";
-import { withdrawnWords } from "./restored-words.ts";
+import { withdrawnConfirmations } from "./restored-confirmations.ts";
 import { sideWrites, writesBeside } from "./side-writes.ts";
 import {
   type CrmState,
@@ -72,7 +72,7 @@ const roundSteps = histogram(
 );
 
 /**
- * The HA part of one cluster in one replica of the controllers. `look` runs in every replica and only watches; `round` runs in
+ * The HA part of one cluster in one replica of the controllers. `observe` runs in every replica and only watches; `round` runs in
  * the one that leads: it gathers what is known, has the pure step decide, and has what was decided written.
  */
 export class ClusterCrm {
@@ -133,10 +133,10 @@ export class ClusterCrm {
   }
 
   /** Takes in the Leases as they are now. To be called when one says something else, and at least twice a second. */
-  look(): void {
+  observe(): void {
     const { clock } = this.#options;
     const objects = this.#options.objects();
-    if (objects !== undefined) this.#watch.look(objects, clock.elapsedMs(), clock.wallMs());
+    if (objects !== undefined) this.#watch.observe(objects, clock.elapsedMs(), clock.wallMs());
   }
 
   /** This replica no longer leads. When it leads again, it begins from the objects. */
@@ -163,10 +163,10 @@ export class ClusterCrm {
         const stored = this.#options.objects();
         if (stored && isOverwritten(this.#begun, resourcesOf(stored), this.#beginning)) this.#state = undefined;
         if (this.#mustBegin(leadership.incarnation) && this.#waitsToBegin()) return;
-        const read = await this.#readAnew(leadership);
+        const read = await this.#reread(leadership);
         // This step follows a fence. A host may have sent its last difference a moment before it.
         const reports = step === 0 ? {} : await readInventories(this.#options, leadership.signal);
-        this.look();
+        this.observe();
         const known = { changes: this.#changes, verdict: this.#watch.observer.verdict };
         const cached = this.#options.objects();
         if (cached === undefined) this.#listensSince = this.#options.clock.elapsedMs();
@@ -210,7 +210,7 @@ export class ClusterCrm {
     const { storeWentBack } = result.state;
     const wentBack = view.quorate && storeWentBack !== undefined && storeWentBack.since !== before.storeWentBack?.since;
     // Before it is on record: the next leader would not do this.
-    const nodes = wentBack ? await this.#withdrawWords(signal) : objects.nodes;
+    const nodes = wentBack ? await this.#withdrawConfirmations(signal) : objects.nodes;
     const leasesChanged = await applyCrmEffects(result.effects, { ...objects, nodes }, context, (applied) =>
       this.#report(recordedEvents(before, result, applied), objects),
     );
@@ -242,15 +242,15 @@ export class ClusterCrm {
 
   #report(events: readonly HaEvent[], objects: ClusterObjects): void {
     this.#metrics.count(events, (node) => this.#watch.observer.lastMemberAt(node));
-    for (const event of events) tellEvent(event, objects, this.#options);
+    for (const event of events) emitEvent(event, objects, this.#options);
   }
 
   /** @returns the nodes afterwards. A status that is written from older ones would bring a proof back */
-  async #withdrawWords(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
+  async #withdrawConfirmations(signal: AbortSignal): Promise<ClusterObjects["nodes"]> {
     const { client, namespace } = this.#options;
     this.#fences.clear();
     const read = async () => (await client.list(CLUSTER_NODES, { namespace, signal })).items;
-    for (const write of withdrawnWords(await read())) await execute(client, write, { signal });
+    for (const write of withdrawnConfirmations(await read())) await execute(client, write, { signal });
     return read();
   }
 
@@ -267,7 +267,7 @@ export class ClusterCrm {
       strangers: [...membership.members].filter((name) => !declared.has(name)),
       overriddenAt: observer.overriddenAt,
       sameRound,
-      sights: observer.sights(this.#observed(objects, now.wallMs), now.elapsedMs),
+      observations: observer.observations(this.#observed(objects, now.wallMs), now.elapsedMs),
       requests,
       // A leader that has not observed the node yet counts the age of data up to now.
       ranUntil: (node, guest) => wallAt(now, observer.runTimes.until(node, guest) ?? now.elapsedMs),
@@ -306,7 +306,7 @@ export class ClusterCrm {
           (node) => observer.runTimes.until(node, guest),
           view.guests[guest]?.wroteUntil,
         ),
-      sight: sightOf(objects, view, this.#isSettled(now)),
+      observed: observationOf(objects, view, this.#isSettled(now)),
       confirmFence: (node, leases) =>
         this.#watch.confirm(
           node,
@@ -350,7 +350,7 @@ export class ClusterCrm {
   }
 
   /** A leader begins with a read. After the store went back, each step begins with one until that is settled. */
-  async #readAnew({ incarnation, signal }: Leadership): Promise<OnRecord | undefined> {
+  async #reread({ incarnation, signal }: Leadership): Promise<OnRecord | undefined> {
     const { client, clock, namespace, relist } = this.#options;
     const cached = this.#options.objects();
     const mustBegin = this.#mustBegin(incarnation);

@@ -63,7 +63,7 @@ export function clusterStatusWrite(
   const before = findCondition(cluster, ARMED);
   // Hosts that lose their quorum guard their guests all the same. Before the first one there was nobody to guard any.
   const isBegun = quorate || before?.status === "True";
-  const { reason, message } = disarm === undefined && !isBegun ? NOT_BEGUN : words(disarm, unrecoverable);
+  const { reason, message } = disarm === undefined && !isBegun ? NOT_BEGUN : describeState(disarm, unrecoverable);
   const { status } = cluster;
   const isSame =
     status?.leader === leader &&
@@ -86,7 +86,7 @@ const NOT_BEGUN = {
   message: "no guest is guarded before the cluster is quorate for the first time",
 };
 
-function words(
+function describeState(
   disarm: DisarmRecord | undefined,
   unrecoverable: readonly string[],
 ): { reason: string; message: string } {

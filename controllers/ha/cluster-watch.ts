@@ -41,12 +41,12 @@ export class ClusterWatch {
     return this.#awaitedWatchdog;
   }
 
-  look(objects: ClusterObjects, now: Milliseconds, wallMs: number): void {
+  observe(objects: ClusterObjects, now: Milliseconds, wallMs: number): void {
     this.takeTimings(objects.cluster, objects.nodes);
     const showsReturn = storeWentBackOf(objects.cluster, 0) !== undefined;
     if (this.#showsReturn && !showsReturn) this.observer.forgetReturns();
     this.#showsReturn = showsReturn;
-    this.observer.look(observerInput(objects, wallMs), now);
+    this.observer.observe(observerInput(objects, wallMs), now);
   }
 
   /** Refused or unknown timings prove nothing, and neither do the earlier ones: hosts may run with longer ones. */

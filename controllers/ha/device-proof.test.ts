@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type ClusterNode, FENCE_ANNOTATION, type NodeFencing } from "../../crds/index.ts";
 import type { Lease } from "../../kube/index.ts";
-import { fenceRequest, fencingInForce, type HostSight, isStillOff, maySwitchOff } from "./device-proof.ts";
+import { fenceRequest, fencingInForce, type HostObservation, isStillOff, maySwitchOff } from "./device-proof.ts";
 
 const lease = (change: object = {}) =>
   ({ spec: { holderIdentity: "n1/boot", leaseTransitions: 3, renewTime: "t", ...change } }) as Lease;
@@ -22,9 +22,9 @@ test("a host is still off while its Lease is exactly as before the order, and no
 });
 
 describe("a host may be switched off", () => {
-  const lost: HostSight = { isMember: false, isSilent: true, quorumOverride: false, isRequested: false };
-  const may = (sight: Partial<HostSight> = {}, fencing: Partial<NodeFencing> = {}, held = lease()) =>
-    maySwitchOff(node({ mode: "Both", ...fencing }), held, { ...lost, ...sight });
+  const lost: HostObservation = { isMember: false, isSilent: true, quorumOverride: false, isRequested: false };
+  const may = (observed: Partial<HostObservation> = {}, fencing: Partial<NodeFencing> = {}, held = lease()) =>
+    maySwitchOff(node({ mode: "Both", ...fencing }), held, { ...lost, ...observed });
 
   test("when it is lost and has devices", () => {
     assert.equal(may(), true);
@@ -33,8 +33,8 @@ describe("a host may be switched off", () => {
     assert.equal(may({}, { devices: [] }), false);
   });
   test("not while it is a member, renews its Lease, or the quorum is overridden", () => {
-    for (const sight of [{ isMember: true }, { isSilent: false }, { quorumOverride: true }])
-      assert.equal(may(sight), false, JSON.stringify(sight));
+    for (const observed of [{ isMember: true }, { isSilent: false }, { quorumOverride: true }])
+      assert.equal(may(observed), false, JSON.stringify(observed));
   });
   test("when a person asks for it, also with mode Watchdog and under a quorum override", () => {
     assert.equal(may({ isRequested: true, quorumOverride: true }, { mode: "Watchdog" }), true);
@@ -47,18 +47,18 @@ describe("a host may be switched off", () => {
 
 test("a person's wish holds for one boot of the host, and not for long", () => {
   const until = "2026-01-01T00:05:00Z";
-  const wished = (request: object, held = lease(), at = "2026-01-01T00:04:59Z") => {
+  const requested = (request: object, held = lease(), at = "2026-01-01T00:04:59Z") => {
     const annotations = {
       [FENCE_ANNOTATION]: JSON.stringify({ boot: "n1/boot@3", until, reason: "smoke", ...request }),
     };
     return fenceRequest({ metadata: { name: "n1", annotations } } as unknown as ClusterNode, held, Date.parse(at))
       ?.reason;
   };
-  assert.equal(wished({}), "smoke");
-  assert.equal(wished({}, lease(), until), undefined);
-  assert.equal(wished({}, lease({ leaseTransitions: 4 })), undefined);
-  assert.equal(wished({ until: "soon" }), undefined);
-  assert.equal(wished({ reason: 7 }), undefined);
+  assert.equal(requested({}), "smoke");
+  assert.equal(requested({}, lease(), until), undefined);
+  assert.equal(requested({}, lease({ leaseTransitions: 4 })), undefined);
+  assert.equal(requested({ until: "soon" }), undefined);
+  assert.equal(requested({ reason: 7 }), undefined);
 });
 
 test("with afterFailure None, only a device counts after all have failed for this boot", () => {

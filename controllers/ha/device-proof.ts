@@ -33,7 +33,7 @@ export function fencingInForce({ spec: { fencing }, status }: ClusterNode, lease
   return fencing.mode === "Both" && fencing.afterFailure === "None" && haveFailed ? "Hardware" : fencing.mode;
 }
 
-export interface HostSight {
+export interface HostObservation {
   readonly isMember: boolean;
   /** The agent has not renewed the Lease for as long as a report counts as fresh. */
   readonly isSilent: boolean;
@@ -58,7 +58,7 @@ export function fenceRequest(
  * quorum override, two parts of the cluster could switch each other off, so only a person may decide that. An agent that has given its Lease back has ended its guests, and one whose
  * Lease was taken cannot renew it.
  */
-export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostSight): boolean {
+export function maySwitchOff({ spec }: ClusterNode, lease: Lease | undefined, host: HostObservation): boolean {
   const { mode, devices = [] } = spec.fencing;
   const isHeld = lease !== undefined && !["", CRM_HOLDER].includes(leaseHolder(lease));
   const isLost = isHeld && host.isSilent && !host.isMember;

@@ -8,7 +8,7 @@ import { rebind } from "./guest-status.ts";
 import { lifecycleWrite } from "./lifecycle-writes.ts";
 import { uidOf } from "./migration-verdict.ts";
 import type { ClusterObjects } from "./objects.ts";
-import type { GuestSight } from "./readiness.ts";
+import type { GuestObservation } from "./readiness.ts";
 import { type FailoverNotes, guestStatus, nodeStatus } from "./records.ts";
 import type { CrmEffect, DisarmRecord, GuestRecord, NodeRecord } from "./step/index.ts";
 import { storeWentBackWrite } from "./store-went-back.ts";
@@ -24,7 +24,7 @@ export type ProvenFence = Omit<FenceRecord, "fenceTime">;
 
 /** What the shell knows in addition to the effects. It is only shown in statuses. */
 export interface Known {
-  readonly sight: (guest: string, node: string) => GuestSight;
+  readonly observed: (guest: string, node: string) => GuestObservation;
   readonly notes: (guest: string, record: GuestRecord, now: Now) => FailoverNotes | undefined;
   /** What proved each fence of this leadership, by node. Kept from the moment the Lease is taken until the fence is on record. */
   readonly fences: ReadonlyMap<string, ProvenFence>;
@@ -47,7 +47,7 @@ export function writeOf(effect: RecordedEffect, objects: ClusterObjects, known: 
       const resource = objects.resources.find(({ metadata }) => metadata.name === guest);
       if (resource === undefined) return undefined;
       const notes = known.notes(guest, record, now);
-      const status = guestStatus(resource, record, wall, notes, known.sight(guest, record.node));
+      const status = guestStatus(resource, record, wall, notes, known.observed(guest, record.node));
       return applyStatus(HA_RESOURCES, { metadata: identityOf(resource), status }, MANAGERS.ha);
     }
     case "setNode": {

@@ -6,7 +6,7 @@ import type { ClusterObjects } from "./objects.ts";
 import type { CrmEffect, CrmState, CrmStepResult, HaEvent } from "./step/index.ts";
 
 /** Tells people what was decided: in the log, and as an event of the object that it is about. */
-export function tellEvent(
+export function emitEvent(
   event: HaEvent,
   { cluster, nodes, resources, guests }: ClusterObjects,
   { events, log }: { readonly events: EventRecorder; readonly log: Logger },

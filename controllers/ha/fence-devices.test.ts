@@ -123,7 +123,7 @@ describe("a lost host with fence devices", () => {
 });
 
 describe("a host that a person wants off", () => {
-  const wish = async (lab: MemoryLab, boot = "n1/boot@1") => {
+  const request = async (lab: MemoryLab, boot = "n1/boot@1") => {
     const until = new Date(lab.clock.wallMs() + 120_000).toISOString();
     const annotations = { [FENCE_ANNOTATION]: formatFenceRequest({ boot, until, reason: "smoke" }) };
     await lab.patch(CLUSTER_NODES, "n1", { metadata: { annotations } });
@@ -132,7 +132,7 @@ describe("a host that a person wants off", () => {
 
   it("is switched off though it is healthy, and its guest starts elsewhere when a device has confirmed its loss", async () => {
     const lab = await labWith({ mode: "Watchdog" });
-    await wish(lab);
+    await request(lab);
     const first = await order(lab);
     assert.deepEqual([first?.nodeName, first?.renewTime], ["n2", undefined]);
     await answers(lab, "Off");
@@ -150,9 +150,9 @@ describe("a host that a person wants off", () => {
 
   it("is left alone after another boot, and when an earlier leader has done it", async () => {
     const lab = await labWith({ mode: "Watchdog" });
-    await wish(lab, "n1/earlier@0");
+    await request(lab, "n1/earlier@0");
     assert.equal(await order(lab), undefined);
-    await wish(lab);
+    await request(lab);
     const first = await order(lab);
     await answers(lab, "Off");
     await lab.pass(1);

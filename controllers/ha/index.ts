@@ -48,7 +48,7 @@ export interface CrmOptions {
   readonly randomBytes?: (size: number) => Buffer;
 }
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** Nothing is decided when the caches have not heard from the API server for this long. */
 const STALE_MS = 5_000;
 const roundSeconds = histogram("quorate_crm_round_seconds", "Time of one HA round of a cluster, with its writes.", [
@@ -115,7 +115,7 @@ export class Crm {
   /** Resolves when every cache holds what the API server has. */
   async start(): Promise<void> {
     await this.#caches.start();
-    void this.#looks();
+    void this.#observeLoop();
   }
 
   async stop(): Promise<void> {
@@ -138,18 +138,18 @@ export class Crm {
     for (const { crm } of this.#clusters.values()) crm.forget();
   }
 
-  async #looks(): Promise<void> {
+  async #observeLoop(): Promise<void> {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       this.#tick();
-      await this.#options.clock.sleep(LOOK_MS, signal).catch(() => undefined);
+      await this.#options.clock.sleep(POLL_MS, signal).catch(() => undefined);
     }
   }
 
   #tick(): void {
     const namespaces = new Set(this.#caches.clusters.list().map((cluster) => cluster.metadata.namespace ?? ""));
     for (const namespace of namespaces) {
-      const entry = this.#look(namespace);
+      const entry = this.#observe(namespace);
       if (entry?.crm.needsRound()) this.#act(namespace, entry);
     }
     for (const [namespace, { crm }] of this.#clusters) {
@@ -171,13 +171,13 @@ export class Crm {
     if (this.#saidByLeases.get(key) === said) {
       const entry = this.#clusters.get(namespace);
       if (entry?.crm.waitsForRenewals !== true) return;
-      this.#look(namespace);
+      this.#observe(namespace);
       if (entry.crm.needsRound()) this.#act(namespace, entry);
       return;
     }
     if (lease === undefined) this.#saidByLeases.delete(key);
     else this.#saidByLeases.set(key, said);
-    this.#look(namespace);
+    this.#observe(namespace);
     this.#changed(namespace);
   }
 
@@ -190,10 +190,10 @@ export class Crm {
   }
 
   /** In every replica. */
-  #look(namespace: string): Entry | undefined {
+  #observe(namespace: string): Entry | undefined {
     const entry = this.#entry(namespace);
     try {
-      entry?.crm.look();
+      entry?.crm.observe();
     } catch (error) {
       this.#log.error({ namespace, err: classify(error) }, "leases could not be checked");
     }
@@ -281,8 +281,8 @@ function saidBy(lease: Lease | undefined): string {
   if (lease === undefined) return "";
   const annotations = lease.metadata.annotations ?? {};
   const report = reportWithoutAge(annotations[MEMBERSHIP_ANNOTATION] ?? "");
-  const words = [MODE_ANNOTATION, GUESTS_ANNOTATION, MOVES_ANNOTATION, STORE_WENT_BACK_ANNOTATION];
-  return JSON.stringify([leaseHolder(lease), leaseEpoch(lease), report, ...words.map((word) => annotations[word])]);
+  const keys = [MODE_ANNOTATION, GUESTS_ANNOTATION, MOVES_ANNOTATION, STORE_WENT_BACK_ANNOTATION];
+  return JSON.stringify([leaseHolder(lease), leaseEpoch(lease), report, ...keys.map((key) => annotations[key])]);
 }
 
 export { ClusterCrm } from "./cluster-crm.ts";

@@ -7,7 +7,7 @@ import type { GuestRecord } from "./step/index.ts";
 
 /** The record of a guest without an HAResource. */
 export function lifecycleWrite(guest: Guest, record: GuestRecord, wall: string): Write {
-  const requested = record.wish && { requestedState: record.wish };
+  const requested = record.desiredState && { requestedState: record.desiredState };
   const lifecycle = { ...recordStatus(record, guest.status?.lifecycle, wall), ...requested };
   return applyStatus(GUESTS, { metadata: identityOf(guest), status: { lifecycle } }, MANAGERS.haLifecycle);
 }

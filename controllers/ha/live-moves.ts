@@ -64,9 +64,9 @@ export class LiveMoves {
     const incoming = waiting.length > 0 && { incomingOn: waiting.map(({ node }) => node) };
     // Only the node that has a guest can give it away.
     const sent = reports.find(({ node, source }) => node === source && node === status?.nodeName);
-    const isNews = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
+    const isNew = sent !== undefined && sent.guestUid === metadata.uid && !this.#isPast(sent);
     // A Lease from a backup may tell of a handover that is long over.
-    if (!isNews || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
+    if (!isNew || !this.#isHandedOver(sent) || runsOn.some((node) => node !== sent.target)) return { ...incoming };
     const { source, target, run } = sent;
     return { ...incoming, arrival: { source, target, run, armed: this.#at(target, sent)?.armed === true } };
   }

@@ -142,7 +142,7 @@ function underWay(migration: Migration, record: GuestRecord | undefined, objects
   }
   const result = resourcesOf(objects).find(({ metadata }) => metadata.name === guest)?.status?.result;
   const shutDown = `"${guest}" shut down or failed during the move`;
-  const staysOff = record.wish === "Stopped";
+  const staysOff = record.desiredState === "Stopped";
   if (hasShutDown(result) && node !== target)
     return failed(
       GUEST_SHUT_DOWN,

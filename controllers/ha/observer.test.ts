@@ -62,7 +62,7 @@ class Watched {
           said: now,
           ring: `1.${now.members.length}`,
         });
-      this.observer.look(this.input, this.now);
+      this.observer.observe(this.input, this.now);
     }
     return this;
   }
@@ -94,14 +94,14 @@ class Watched {
   }
 
   /** Of n1. */
-  get sight() {
-    const sight = this.observer.sights(this.input, this.now).get("n1");
-    assert.ok(sight);
-    return sight;
+  get observed() {
+    const observed = this.observer.observations(this.input, this.now).get("n1");
+    assert.ok(observed);
+    return observed;
   }
 
   get verdict() {
-    return this.sight.fence;
+    return this.observed.fence;
   }
 }
 
@@ -185,7 +185,7 @@ describe("a quorum override", () => {
     assert.match(cut.verdict.reasons.join(), /may have loaded a quorum override.*confirm-off n1/);
     assert.equal(cut.verdict.proven, false);
     assert.equal(cut.observer.confirm("n1", cut.input, cut.now).proven, false);
-    assert.equal(cut.observer.sights(cut.input, cut.now).get("n1")?.fenceTime, undefined, "nor after a restore");
+    assert.equal(cut.observer.observations(cut.input, cut.now).get("n1")?.fenceTime, undefined, "nor after a restore");
   });
 
   test("that another host may run holds up no fence", () => {
@@ -256,32 +256,32 @@ describe("the votes of a proof", () => {
 });
 
 describe("a node whose object was made anew, with another id than its corosync has", () => {
-  const anew = () => {
+  const recreate = () => {
     const watched = new Three();
     watched.nodes = [clusterNode("n1", 4, {}), ...watched.nodes.slice(1)];
     return watched;
   };
 
   test("is a member by its name, and is never proven gone while it is one", () => {
-    const watched = anew().lose({ members: [1, 2, 3], names: ["n1", "n2", "n3"] }, 120);
-    assert.deepEqual([watched.sight.member, watched.verdict.proven], [true, false]);
+    const watched = recreate().lose({ members: [1, 2, 3], names: ["n1", "n2", "n3"] }, 120);
+    assert.deepEqual([watched.observed.member, watched.verdict.proven], [true, false]);
   });
 
   test("is proven gone when it is, by its name", () => {
-    assert.equal(anew().lose(without1).verdict.proven, true);
+    assert.equal(recreate().lose(without1).verdict.proven, true);
   });
 
   test("is not proven gone by reports of ids of which one has no name", () => {
-    const watched = anew().lose({ members: [1, 2, 3] }, 120);
+    const watched = recreate().lose({ members: [1, 2, 3] }, 120);
     assert.equal(watched.verdict.proven, false);
     assert.match(watched.verdict.reasons.join(), /with 0 of 3 votes/);
   });
 
   test("is known by the id that was published for its name, where reports bring no names", () => {
-    const watched = anew();
+    const watched = recreate();
     watched.nodes = [clusterNode("n1", 4, { nodeId: 1, votes: 1 }), ...watched.nodes.slice(1)];
     watched.lose({ members: [1, 2, 3] }, 120);
-    assert.deepEqual([watched.sight.member, watched.verdict.proven], [true, false]);
+    assert.deepEqual([watched.observed.member, watched.verdict.proven], [true, false]);
   });
 });
 
@@ -379,18 +379,18 @@ test("the last word of a host that died before it could go on is no sign that th
     },
     spec: { holderIdentity: holder, renewTime: `${renewTime}` },
   });
-  const look = (now: number, one: Lease) => {
+  const observe = (now: number, one: Lease) => {
     const nodes = [clusterNode("n1", 1)];
     const cluster = { spec: { links: [] }, status: { config: { version: 1 } } } as unknown as Cluster;
     const votes = votesInForce(cluster, nodes);
-    observer.look({ nodes, resources: [], leases: [one], quorumOverride: false, votes }, now);
+    observer.observe({ nodes, resources: [], leases: [one], quorumOverride: false, votes }, now);
     return observer.returns.length;
   };
-  assert.equal(look(0, lease(1000, 1)), 0, "a leader that begins has not heard it say so");
-  assert.equal(look(1000, lease(1000, 1)), 0);
-  assert.equal(look(2000, lease(1000, 2, "")), 0, "the controllers took it and gave it back");
-  assert.equal(look(4000, lease(3000, 3)), 1, "its agent lives and says so");
-  assert.equal(look(11_000, lease(3000, 3)), 0, "it is silent");
+  assert.equal(observe(0, lease(1000, 1)), 0, "a leader that begins has not heard it say so");
+  assert.equal(observe(1000, lease(1000, 1)), 0);
+  assert.equal(observe(2000, lease(1000, 2, "")), 0, "the controllers took it and gave it back");
+  assert.equal(observe(4000, lease(3000, 3)), 1, "its agent lives and says so");
+  assert.equal(observe(11_000, lease(3000, 3)), 0, "it is silent");
 });
 
 test("a Lease that was given back proves a node empty while it names only guests that are not under HA", () => {
@@ -407,8 +407,8 @@ test("a Lease that was given back proves a node empty while it names only guests
     observer.setTimings({ fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 });
     const resources = [{ metadata: { name: guest } } as HAResource];
     const input = { nodes, resources, leases: [free], quorumOverride: false, votes: votesInForce(cluster, nodes) };
-    observer.look(input, 0);
-    return observer.sights(input, 0).get("n1")?.fence.proven;
+    observer.observe(input, 0);
+    return observer.observations(input, 0).get("n1")?.fence.proven;
   };
   assert.deepEqual([isProven("web"), isProven("mail")], [true, false]);
 });
@@ -433,7 +433,7 @@ describe("a member whose keeper announces a vacant boot", () => {
         ...vacant(second).map((announced, i) => lease(`n${i + 2}`, second, announced)),
       ],
     });
-    for (let second = 0; second <= seconds; second += 1) observer.look(input(second), second * 1000);
+    for (let second = 0; second <= seconds; second += 1) observer.observe(input(second), second * 1000);
     return observer.confirm("n1", input(seconds), seconds * 1000).proven;
   }
   const always = () => [["n1"], ["n1"]];
@@ -457,16 +457,16 @@ describe("a member whose keeper announces a vacant boot", () => {
 
 describe("a member whose agent is silent", () => {
   /** n1 is a member by the reports of n2, and its own Lease stays like this. */
-  function sightAfter(seconds: number, holderIdentity: string, annotations: Record<string, string>) {
+  function observationAfter(seconds: number, holderIdentity: string, annotations: Record<string, string>) {
     const watched = new Watched();
     const lease = { metadata: { name: nodeLeaseName("n1"), annotations }, spec: { holderIdentity } } as Lease;
     const input = () => ({ ...watched.input, leases: [...watched.input.leases, lease] });
     for (let second = 0; second <= seconds; second += 1) {
       watched.renewals.set("n2", { count: second, said: both.n2, ring: "1.2" });
-      watched.observer.look(input(), second * 1000);
+      watched.observer.observe(input(), second * 1000);
     }
     const now = seconds * 1000;
-    const { abandoned } = watched.observer.sights(input(), now).get("n1") ?? {};
+    const { abandoned } = watched.observer.observations(input(), now).get("n1") ?? {};
     return { abandoned, mayBeTaken: watched.observer.confirm("n1", input(), now).proven };
   }
   const fenced = { [GUESTS_ANNOTATION]: "{}", [BEAT_ANNOTATION]: "boot:9" };
@@ -474,16 +474,16 @@ describe("a member whose agent is silent", () => {
   const stays = { abandoned: undefined, mayBeTaken: false };
 
   test("loses its guests after three minutes if it has vacated its host", () => {
-    assert.deepEqual(sightAfter(179, "", vacated), stays);
-    assert.deepEqual(sightAfter(180, "", vacated), { abandoned: ["web", "db"], mayBeTaken: true });
+    assert.deepEqual(observationAfter(179, "", vacated), stays);
+    assert.deepEqual(observationAfter(180, "", vacated), { abandoned: ["web", "db"], mayBeTaken: true });
   });
 
   test("keeps them if its Lease is only free and empty, as after a fence that left an unguarded guest running", () => {
-    assert.deepEqual(sightAfter(200, "", fenced), stays);
+    assert.deepEqual(observationAfter(200, "", fenced), stays);
   });
 
   test("keeps them if an agent has written or holds the Lease since", () => {
-    assert.deepEqual(sightAfter(200, "", { ...vacated, [BEAT_ANNOTATION]: "next:1" }), stays);
-    assert.deepEqual(sightAfter(200, "n1/boot", vacated), stays);
+    assert.deepEqual(observationAfter(200, "", { ...vacated, [BEAT_ANNOTATION]: "next:1" }), stays);
+    assert.deepEqual(observationAfter(200, "n1/boot", vacated), stays);
   });
 });

@@ -39,7 +39,7 @@ import {
   type Milliseconds,
   observeLeases,
 } from "./step/index.ts";
-import type { NodeSight } from "./view.ts";
+import type { NodeObservation } from "./view.ts";
 
 export interface ObserverInput {
   readonly nodes: readonly ClusterNode[];
@@ -106,7 +106,7 @@ export class LeaseObserver {
   }
 
   /** Takes in what the caches hold now. Call it often: only what was looked at counts as seen. */
-  look(input: ObserverInput, now: Milliseconds): void {
+  observe(input: ObserverInput, now: Milliseconds): void {
     const parameters = this.#parameters;
     if (input.quorumOverride) this.#overriddenAt = now;
     for (const node of input.mayRunOverride ?? []) this.#overriddenUntil.set(node, now);
@@ -122,7 +122,7 @@ export class LeaseObserver {
     const { fenceDelay } = parameters;
     this.runTimes.record({ membership, observations, leases, ...votes, quorumOverride, fenceDelay }, now);
     for (const member of members) this.#lastMember.set(member, now);
-    this.#lookForReturn(input.leases, spokeAt, now);
+    this.#detectRestore(input.leases, spokeAt, now);
     const vacated = input.leases.filter(vacatedIn).map(({ metadata }) => nodeOfLease(metadata.name));
     const vacant = [...members].filter((node) => vacated.includes(node) || this.#isVacant(node, this.#gate, now));
     const since = (node: string) => [node, this.#vacantSince.get(node) ?? now] as const;
@@ -153,7 +153,7 @@ export class LeaseObserver {
   }
 
   /** Within one boot the beat only grows, so a lower beat is a sign. An agent also says so when it finds its own Lease older than what it wrote. */
-  #lookForReturn(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
+  #detectRestore(leases: readonly Lease[], spokeAt: ReadonlyMap<string, Milliseconds>, now: Milliseconds): void {
     const told: string[] = [];
     for (const lease of leases) {
       const node = nodeOfLease(lease.metadata.name);
@@ -227,7 +227,7 @@ export class LeaseObserver {
     return this.#fence(found, input, observations, now, isMember);
   }
 
-  sights(input: ObserverInput, now: Milliseconds): Map<string, NodeSight> {
+  observations(input: ObserverInput, now: Milliseconds): Map<string, NodeObservation> {
     const { members, alive, spokeAt } = this.membership(now);
     return new Map(
       input.nodes.map((node) => {
@@ -237,7 +237,7 @@ export class LeaseObserver {
         const abandoned = !input.quorumOverride && this.#abandoned(name, input.leases, now);
         const spoke = spokeAt.get(name);
         const fenceTime = input.mayRunOverride?.includes(name) ? undefined : this.#parametersOf(name)?.fenceDelay;
-        const sight = {
+        const observed = {
           member: isMember,
           agentAlive: alive.has(name),
           fence,
@@ -252,7 +252,7 @@ export class LeaseObserver {
           // A person who confirms that the host is off wants the guests back.
           guestsWait: node.spec.fencing.afterSuccess === "None" && fence.confirmedBy !== BY_HAND,
         };
-        return [name, spoke === undefined ? sight : { ...sight, spokeAt: spoke }];
+        return [name, spoke === undefined ? observed : { ...observed, spokeAt: spoke }];
       }),
     );
   }

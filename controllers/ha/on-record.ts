@@ -11,7 +11,7 @@ import {
 import { stateOnRecord } from "./beginning.ts";
 import type { ClusterObjects } from "./objects.ts";
 import type { CrmState, CrmView } from "./step/index.ts";
-import { crmView, type NodeSight } from "./view.ts";
+import { crmView, type NodeObservation } from "./view.ts";
 
 /** The view has every guest, also those without a node or an HAResource. */
 export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmState; view: CrmView } {
@@ -29,7 +29,7 @@ export function onRecord(stored: ClusterObjects, wallMs: number): { state: CrmSt
     incarnation: "",
     quorate: true,
     sameRound: false,
-    sights: new Map(objects.nodes.map((node) => [node.metadata.name, sightOf(node)])),
+    observations: new Map(objects.nodes.map((node) => [node.metadata.name, observationOf(node)])),
     requests: [],
     ranUntil: (node) => lostAt(node, stored.guests) ?? wallMs,
     wallMs,
@@ -44,7 +44,7 @@ function withMaintenance(node: ClusterNode): ClusterNode {
   return isAsked ? { ...node, status: { ...node.status, state: "Maintenance" } } : node;
 }
 
-function sightOf(node: ClusterNode): NodeSight {
+function observationOf(node: ClusterNode): NodeObservation {
   const member = node.status?.state === "Online" || node.status?.state === "Maintenance";
   const agentAlive = member && findCondition(node, "AgentReady")?.status !== "False";
   return { member, agentAlive, fence: { proven: false, reasons: [] } };

@@ -62,7 +62,7 @@ class Quiet {
       await this.clock.advance(1000);
       this.#renewals += 1;
       for (const node of NODES) if (!this.silent.has(node)) this.leases.set(node, this.#lease(node));
-      this.crm.look();
+      this.crm.observe();
       if (this.crm.needsRound()) await this.round();
     }
   }
@@ -160,7 +160,7 @@ async function atRest(): Promise<Quiet> {
   await quiet.pass(3);
   await quiet.clock.advance(1000);
   await quiet.round();
-  quiet.crm.look();
+  quiet.crm.observe();
   assert.equal(quiet.crm.needsRound(), false, "a cluster at rest");
   return quiet;
 }
@@ -172,7 +172,7 @@ describe("rounds of a quiet cluster", () => {
     quiet.writes = 0;
     for (let second = 0; second < 5; second += 1) {
       await quiet.clock.advance(1000);
-      quiet.crm.look();
+      quiet.crm.observe();
       seen.push(quiet.crm.needsRound());
     }
     assert.deepEqual(seen, [false, false, false, false, true]);
@@ -204,7 +204,7 @@ describe("rounds of a quiet cluster", () => {
     await quiet.round();
     assert.equal(quiet.crm.needsRound(), false);
     await quiet.clock.advance(2000);
-    quiet.crm.look();
+    quiet.crm.observe();
     assert.equal(quiet.crm.needsRound(), true);
   });
 
@@ -214,7 +214,7 @@ describe("rounds of a quiet cluster", () => {
     quiet.silent.add("n3");
     quiet.writes = 0;
     await quiet.pass(8);
-    quiet.crm.look();
+    quiet.crm.observe();
     assert.equal(quiet.crm.needsRound(), true);
     assert.ok(quiet.writes > 0, "the state of the node was written");
   });

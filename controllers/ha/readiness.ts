@@ -17,7 +17,7 @@ import { nodesThatRun } from "./running.ts";
 import { answerOf, type CrmEffect, type CrmStepResult, type CrmView, type GuestRecord, rulesOf } from "./step/index.ts";
 
 /** What is known of a guest in addition to its record. */
-export interface GuestSight {
+export interface GuestObservation {
   /** Undefined: it is gone. */
   readonly guest: Guest | undefined;
   /** The nodes whose agents say that it has a process there. */
@@ -38,11 +38,11 @@ export interface GuestSight {
  * The sight of each guest of a round.
  * @param settled the leader has listened long enough to call an agent silent
  */
-export function sightOf(
+export function observationOf(
   objects: ClusterObjects,
   view: CrmView,
   settled: boolean,
-): (name: string, node: string) => GuestSight {
+): (name: string, node: string) => GuestObservation {
   const guests = new Map(objects.guests.map((guest) => [guest.metadata.name, guest]));
   const mirrors = new Map(objects.guestMirrors?.map((mirror) => [mirror.metadata.name, mirror]));
   const silent = new Set(
@@ -66,7 +66,7 @@ export function sightOf(
     if (hold) return { guest, runsOn, heard, lost, hold, fresh: () => ({ type: FRESH, status: "False", ...hold }) };
     // Before its first start there is nothing to copy.
     const data = (guest !== undefined && hadDisks(guest) && named(view.guests, name)) || {};
-    const fresh: GuestSight["fresh"] = (resource, record) =>
+    const fresh: GuestObservation["fresh"] = (resource, record) =>
       freshness(resource, record, data, mayTake(name), updatedNodes(jobs.get(name) ?? []));
     return { guest, runsOn, heard, lost, fresh };
   };
@@ -94,15 +94,15 @@ export function takesGuests({ nodes }: CrmView, name: string): boolean {
 export function readiness(
   { metadata, spec, status }: HAResource,
   record: GuestRecord,
-  { guest, heard, hold, isStandby: rests }: GuestSight,
+  { guest, heard, hold, isStandby: rests }: GuestObservation,
   message: string,
 ): Finding {
   const { state, node } = record;
-  const finding = (ready: Finding["status"], reason: string, words: string): Finding => ({
+  const finding = (ready: Finding["status"], reason: string, text: string): Finding => ({
     type: "Ready",
     status: ready,
     reason,
-    message: message === "" ? words : message,
+    message: message === "" ? text : message,
   });
   const asWanted =
     state === "Started"
@@ -111,8 +111,8 @@ export function readiness(
         ? spec.state !== "Started"
         : state === "Ignored";
   if (guest === undefined && state !== "Ignored") {
-    const words = `Guest "${metadata.name}" is gone, and may still run on ${node}; apply it again, or delete this HAResource`;
-    return { type: "Ready", status: "False", reason: "GuestNotFound", message: words };
+    const text = `Guest "${metadata.name}" is gone, and may still run on ${node}; apply it again, or delete this HAResource`;
+    return { type: "Ready", status: "False", reason: "GuestNotFound", message: text };
   }
   if (rests && state === "Stopped")
     return finding("True", "Standby", "this site is the standby of its mirror, so it stays stopped until a Promotion");
@@ -133,7 +133,7 @@ export function readiness(
 
 /** That it was stopped has been answered; somebody may have started it since. */
 function stopped(
-  finding: (ready: Finding["status"], reason: string, words: string) => Finding,
+  finding: (ready: Finding["status"], reason: string, text: string) => Finding,
   seen: GuestState | undefined,
   node: string,
 ): Finding {

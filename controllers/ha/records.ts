@@ -11,7 +11,7 @@ import {
   isDecided,
 } from "../../crds/index.ts";
 import { conditionsOf, type Finding } from "../conditions.ts";
-import { type GuestSight, readiness } from "./readiness.ts";
+import { type GuestObservation, readiness } from "./readiness.ts";
 import { answerOf, type GuestRecord, type Milliseconds, type NodeRecord, type NodeState } from "./step/index.ts";
 
 /**
@@ -47,7 +47,7 @@ export function guestRecordOf(
     ...(status.moveBlockedBy === undefined ? {} : { moveBlockedBy: status.moveBlockedBy }),
     ...(status.guarded === undefined ? {} : { guarded: status.guarded }),
     ...(status.requestId === undefined ? {} : { requestId: status.requestId }),
-    ...(resource.guest && { withoutHa: true, wish: resource.spec.state === "Started" ? "Started" : "Stopped" }),
+    ...(resource.guest && { withoutHa: true, desiredState: resource.spec.state === "Started" ? "Started" : "Stopped" }),
     ...(resource.metadata.uid === undefined ? {} : { uid: resource.metadata.uid }),
     ...(guest?.metadata.uid === undefined ? {} : { guestUid: guest.metadata.uid }),
     ...(isTakenIn(status) ? { processed: `${status.command.uid}/Ok` } : {}),
@@ -145,13 +145,13 @@ export function guestStatus(
   record: GuestRecord,
   wall: string,
   notes: FailoverNotes | undefined,
-  sight: GuestSight,
+  observed: GuestObservation,
 ): HAResourceStatus {
   const before = resource.status;
   const message = describe(resource, record);
   const failover = lastFailover(before?.lastFailover, record, notes, wall, before);
   const error = record.state === "Error";
-  const fresh = sight.fresh?.(resource, record);
+  const fresh = observed.fresh?.(resource, record);
   return {
     observedGeneration: resource.metadata.generation ?? 0,
     ...recordStatus(record, before, wall),
@@ -165,12 +165,12 @@ export function guestStatus(
     ...(failover === undefined ? {} : { lastFailover: failover }),
     conditions: conditionsOf(
       [
-        readyOf(resource, record, sight),
+        readyOf(resource, record, observed),
         {
           type: "Error",
           status: error ? "True" : "False",
           ...(error
-            ? givenUp(resource, record, sight.guest?.status?.nodeName, sight.runsOn)
+            ? givenUp(resource, record, observed.guest?.status?.nodeName, observed.runsOn)
             : { reason: "NoError", message: "no error" }),
         },
         ...(fresh === undefined ? [] : [fresh]),
@@ -183,8 +183,8 @@ export function guestStatus(
 }
 
 /** The Ready condition that `guestStatus` writes. */
-export function readyOf(resource: HAResource, record: GuestRecord, sight: GuestSight): Finding {
-  return readiness(resource, record, sight, describe(resource, record));
+export function readyOf(resource: HAResource, record: GuestRecord, observed: GuestObservation): Finding {
+  return readiness(resource, record, observed, describe(resource, record));
 }
 
 /** What failed, and what the user has to do. */

@@ -3,7 +3,7 @@ import { CLUSTER_NODES, type ClusterNode, HOST_OFF_ANNOTATION, MANAGERS } from "
 import { patch, type Write } from "../../kube/index.ts";
 
 /** Takes back what a person has confirmed, and the proofs of earlier fences. */
-export function withdrawnWords(nodes: readonly ClusterNode[]): Write[] {
+export function withdrawnConfirmations(nodes: readonly ClusterNode[]): Write[] {
   return nodes.flatMap(({ metadata, status }) => {
     const word = { metadata: { annotations: { [HOST_OFF_ANNOTATION]: null } } };
     const proof = { status: { fence: { lastFence: { proof: null } } } };

@@ -87,12 +87,12 @@ class Restored {
     for (let i = 0; i < seconds; i += 1) {
       this.now += 1000;
       for (const name of agents) this.renew(name, { members });
-      this.look();
+      this.observe();
     }
     return this;
   }
 
-  look(): void {
+  observe(): void {
     const nodes = Object.entries(IDS).map(
       ([name, nodeId]) => applied("ClusterNode", name, {}, { nodeId, votes: 1 }) as ClusterNode,
     );
@@ -114,7 +114,7 @@ class Restored {
     const { quorumOverride } = this;
     const resources = [resource as HAResource];
     const input = { nodes, resources, leases, quorumOverride, votes: votesInForce(cluster, nodes) };
-    this.observer.look(input, this.now);
+    this.observer.observe(input, this.now);
     const objects = { cluster, nodes, leases, groups: [], rules: [], jobs: [], inventories: [], migrations: [] };
     const view = crmView({
       objects: { ...objects, guests: [guest as Guest], resources } as ClusterObjects,
@@ -124,7 +124,7 @@ class Restored {
       strangers: [],
       overriddenAt: this.observer.overriddenAt,
       sameRound: false,
-      sights: this.observer.sights(input, this.now),
+      observations: this.observer.observations(input, this.now),
       requests: [],
       ranUntil: () => 0,
       wallMs: 0,
@@ -174,7 +174,7 @@ describe("after a restore", () => {
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
     world.renew("n1", { beat: 10 });
     world.renew("n2", { beat: 11 });
-    world.look();
+    world.observe();
     assert.ok(world.state.storeWentBack, "it is noticed");
     world.pass(40, ["n1", "n2"]);
     assert.ok(world.state.storeWentBack, "web may run on n3 for half a minute more: it must not be started on n1");
@@ -189,7 +189,7 @@ describe("after a restore", () => {
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
     world.renew("n1", { beat: 10 });
     world.renew("n2", { beat: 11 });
-    world.look();
+    world.observe();
     world.pass(100, ["n1", "n2"]);
     assert.ok(world.state.storeWentBack);
   });
@@ -200,7 +200,7 @@ describe("after a restore", () => {
     world.renew("n2", { guests: ["web"] });
     world.pass(5, ["n1", "n2", "n3"]);
     for (const name of ["n1", "n2", "n3"]) world.renew(name, { beat: 900_000 });
-    world.look();
+    world.observe();
     assert.ok(world.state.storeWentBack);
     world.pass(3, ["n1", "n2"], ["n1", "n2", "n3"]);
     assert.match(world.state.storeWentBack?.waitsFor ?? "", /n3 has not renewed/);
@@ -209,7 +209,7 @@ describe("after a restore", () => {
     world.renew("n1", { beat: 500_000, guests: ["web"] });
     world.renew("n2", { beat: 500_001, guests: [] });
     world.renew("n3", { beat: 500_002 });
-    world.look();
+    world.observe();
     assert.ok(world.state.storeWentBack, "nobody has renewed since");
     assert.notEqual(world.state.guests.web?.node, "n1");
     world.renew("n1", { guests: [] });
@@ -226,7 +226,7 @@ describe("after a restore", () => {
     world.pass(5, ["n1", "n2", "n3"]);
     for (const name of ["n1", "n2", "n3"]) world.renew(name, { beat: 10 });
     world.renew("n2", { beat: 10, wentBack: "2026-12-01T10:00:06Z" });
-    world.look();
+    world.observe();
     assert.ok(world.state.storeWentBack);
     world.pass(5, ["n1", "n2", "n3"]);
     assert.equal(world.state.storeWentBack, undefined);
@@ -246,7 +246,7 @@ describe("after a restore", () => {
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: ["n1", "n2", "n3"] });
     world.renew("n1", { beat: 10 });
     world.renew("n2", { beat: 11 });
-    world.look();
+    world.observe();
     world.renew("n3", { guests: ["web"] });
     for (let i = 0; i < 10 && world.state.storeWentBack !== undefined; i += 1) world.pass(1, ["n1", "n2", "n3"]);
     assert.equal(world.state.storeWentBack, undefined);
@@ -262,7 +262,7 @@ describe("after a restore", () => {
     world.renew("n3", { guests: ["web"] });
     world.pass(5, ["n1", "n2", "n3"]);
     for (const name of ["n1", "n2", "n3"]) world.renew(name, { beat: 10 });
-    world.look();
+    world.observe();
     assert.ok(world.state.storeWentBack);
     const taken: string[] = [];
     for (let i = 0; i < 60; i += 1) taken.push(...world.pass(1, ["n1", "n2"]).taken);
@@ -276,7 +276,7 @@ describe("after a restore", () => {
     world.leases.set("n3", { holder: "", beat: 10, guests: [], members: [] });
     world.renew("n1", { beat: 10 });
     world.renew("n2", { beat: 11 });
-    world.look();
+    world.observe();
     world.pass(60, ["n1", "n2"]);
     assert.ok(world.state.storeWentBack, "n3 may be quorate by the override, and run web");
   });

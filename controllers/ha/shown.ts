@@ -13,7 +13,7 @@ import { ownStatusDiffers } from "../conditions.ts";
 import { awaitsAgent, firstWord, guestStatus, readyWithoutAgent, VMID_UNIQUE, withdrawal } from "./guest-status.ts";
 import { expired, spentStarts } from "./migrations.ts";
 import type { ClusterObjects } from "./objects.ts";
-import type { GuestSight } from "./readiness.ts";
+import type { GuestObservation } from "./readiness.ts";
 import { groupStatus, ruleStatus } from "./rule-status.ts";
 import type { DroppedRule } from "./step/index.ts";
 
@@ -24,7 +24,7 @@ import type { DroppedRule } from "./step/index.ts";
 export function shownWrites(
   objects: ClusterObjects,
   dropped: readonly DroppedRule[],
-  sight: (guest: string, node: string) => GuestSight,
+  observed: (guest: string, node: string) => GuestObservation,
   wall: string,
 ): Write[] {
   const nodes = new Set(objects.nodes.map(({ metadata }) => metadata.name));
@@ -35,8 +35,8 @@ export function shownWrites(
     ...objects.guests.flatMap((guest) => {
       const { metadata, status } = guest;
       if (!awaitsAgent(guest))
-        return sight(metadata.name, status?.nodeName ?? "").lost ? (withdrawal(guest, wall) ?? []) : [];
-      const ready = readyWithoutAgent(guest, nodes, (node) => sight(metadata.name, node).heard);
+        return observed(metadata.name, status?.nodeName ?? "").lost ? (withdrawal(guest, wall) ?? []) : [];
+      const ready = readyWithoutAgent(guest, nodes, (node) => observed(metadata.name, node).heard);
       return (ready && firstWord(guest, ready, wall)) ?? [];
     }),
   ];

@@ -21,8 +21,8 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
   const said = known.word(result.state.disarm);
   const word = clusterStatusWrite(objects.cluster, said, wall);
   const unready = outdated(objects, result, (resource, record) => {
-    const sight = known.sight(resource.metadata.name, record.node);
-    return { Ready: readyOf(resource, record, sight), [FRESH]: sight.fresh?.(resource, record) };
+    const observed = known.observed(resource.metadata.name, record.node);
+    return { Ready: readyOf(resource, record, observed), [FRESH]: observed.fresh?.(resource, record) };
   });
   return [
     ...(word === undefined ? [] : [word]),
@@ -37,8 +37,8 @@ export function sideWrites(objects: ClusterObjects, result: CrmStepResult, known
 export function writesBeside(
   objects: ClusterObjects,
   { droppedRules }: CrmStepResult,
-  { sight }: Pick<Known, "sight">,
+  { observed }: Pick<Known, "observed">,
   now: Now,
 ): Write[] {
-  return [...shownWrites(objects, droppedRules, sight, rfc3339(now.wallMs)), ...tidyingWrites(objects, now.wallMs)];
+  return [...shownWrites(objects, droppedRules, observed, rfc3339(now.wallMs)), ...tidyingWrites(objects, now.wallMs)];
 }

@@ -29,7 +29,7 @@ function view(
     incarnation: "1",
     quorate: true,
     sameRound: false,
-    sights: new Map(),
+    observations: new Map(),
     requests: [],
     ranUntil: () => 0,
     wallMs: 0,

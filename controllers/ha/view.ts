@@ -45,7 +45,7 @@ import type {
 } from "./step/index.ts";
 
 /** What this CRM has concluded of a node from the Leases it saw, on its own clock. */
-export interface NodeSight {
+export interface NodeObservation {
   readonly member: boolean;
   readonly agentAlive: boolean;
   readonly fence: FenceVerdict;
@@ -65,7 +65,7 @@ export interface ViewInput {
   readonly incarnation: string;
   readonly quorate: boolean;
   readonly sameRound: boolean;
-  readonly sights: ReadonlyMap<string, NodeSight>;
+  readonly observations: ReadonlyMap<string, NodeObservation>;
   readonly requests: readonly GuestRequest[];
   /** See DataPlaces. */
   readonly ranUntil: DataPlaces["ranUntil"];
@@ -123,25 +123,25 @@ function nodeView(name: string, input: ViewInput): NodeView {
   const lease = leaseOf(name, objects.leases);
   const holder = lease === undefined ? "" : leaseHolder(lease);
   const mode = lease?.metadata.annotations?.[MODE_ANNOTATION] ?? "Idle";
-  const sight = input.sights.get(name);
+  const observed = input.observations.get(name);
   const listed = guestsIn(lease);
-  const guests = sight?.spokeAt === undefined ? undefined : listed;
+  const guests = observed?.spokeAt === undefined ? undefined : listed;
   return {
-    member: sight?.member ?? false,
-    agentAlive: sight?.agentAlive ?? false,
+    member: observed?.member ?? false,
+    agentAlive: observed?.agentAlive ?? false,
     agentMode: MODES.has(mode) ? (mode as AgentMode) : "Idle",
     maintenance: wantsMaintenance(node),
     ...(isCordoned(node) && { cordoned: true }),
     ...(node !== undefined && leaves(node, objects) ? { leaving: true } : {}),
     lease: holder === CRM_HOLDER ? "crm" : holder === "" ? "none" : "agent",
-    fence: sight?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
-    ...(sight?.spokeAt === undefined ? {} : { spokeAt: sight.spokeAt }),
+    fence: observed?.fence ?? { proven: false, reasons: ["this controller has not watched the node yet"] },
+    ...(observed?.spokeAt === undefined ? {} : { spokeAt: observed.spokeAt }),
     ...(guests === undefined ? {} : { guests }),
     ...(guests === undefined && listed !== undefined && holder !== "" && { lastGuests: listed }),
-    ...(sight?.abandoned && { abandoned: sight.abandoned }),
-    hardwareFencing: sight?.maySwitchOff === true,
-    ...(sight?.guestsWait === true ? { guestsWait: true } : {}),
-    ...(sight?.fenceTime === undefined ? {} : { fenceTime: sight.fenceTime }),
+    ...(observed?.abandoned && { abandoned: observed.abandoned }),
+    hardwareFencing: observed?.maySwitchOff === true,
+    ...(observed?.guestsWait === true ? { guestsWait: true } : {}),
+    ...(observed?.fenceTime === undefined ? {} : { fenceTime: observed.fenceTime }),
     ...watchdogProblem(node),
     ...(!objects.inventories.some(({ metadata }) => metadata.name === name) && { withoutInventory: true }),
     capacity: { cpu: node?.status?.capacity?.cpu ?? 0, memory: node?.status?.capacity?.memoryBytes ?? 0 },
@@ -254,10 +254,10 @@ function measuredLoads({ nodes, guests }: ClusterObjects): Map<string, Load> {
 }
 
 /** Guest -> nodes whose agents, renewing now, say that it has a process there. */
-function runningOn({ objects, sights }: ViewInput, moves: LiveMoves): Map<string, string[]> {
+function runningOn({ objects, observations }: ViewInput, moves: LiveMoves): Map<string, string[]> {
   const running = new Map<string, string[]>();
   for (const { metadata } of objects.nodes) {
-    if (sights.get(metadata.name)?.spokeAt === undefined) continue;
+    if (observations.get(metadata.name)?.spokeAt === undefined) continue;
     const lease = leaseOf(metadata.name, objects.leases);
     for (const guest of guestsIn(lease) ?? [])
       if (!moves.standsStill(guest, metadata.name)) running.set(guest, [...(running.get(guest) ?? []), metadata.name]);

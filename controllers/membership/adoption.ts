@@ -162,7 +162,7 @@ function reported({ nodes, alive }: AdoptionInput): { node: string; text: string
   return nodes.flatMap((node) => {
     const text = node.status?.found?.corosyncConf;
     // A person may have given up the cluster that the host was in.
-    if (text === undefined || !alive.has(node.metadata.name) || decidedOf(node) === "BeginAnew") return [];
+    if (text === undefined || !alive.has(node.metadata.name) || decidedOf(node) === "StartAsNew") return [];
     return [{ node: node.metadata.name, text }];
   });
 }

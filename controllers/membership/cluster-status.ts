@@ -185,7 +185,7 @@ function quorate(input: ClusterStatusInput): Finding {
   if (published === undefined)
     return { type, status: "False", reason: "NotFormed", message: "no node has been admitted yet" };
   if (agreement === undefined) {
-    const message = `no agent reports a membership; ${lastWord(published.config, input.nodes)}`;
+    const message = `no agent reports a membership; ${lastReport(published.config, input.nodes)}`;
     return { type, status: "Unknown", reason: "NoReports", message };
   }
   const { total, expected, needed } = countVotes(published.config, agreement.members, deviceVotes(input));
@@ -211,7 +211,7 @@ function quorate(input: ClusterStatusInput): Finding {
 }
 
 /** A host that has booted reports by its Lease only when it has quorum. Before that, only its status tells whom it hears. */
-function lastWord(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
+function lastReport(config: CorosyncConfig, nodes: readonly ClusterNode[]): string {
   const spokeAt = ({ status }: ClusterNode) => Date.parse(status?.agent?.lastSeenTime ?? "") || 0;
   const [last] = nodes.toSorted((a, b) => spokeAt(b) - spokeAt(a));
   const { running, quorate, members } = last?.status?.corosync ?? {};
@@ -237,15 +237,15 @@ function configInSync({ published, decision, problems }: ClusterStatusInput): Fi
 
 function overridden({ cluster, override }: ClusterStatusInput): Finding {
   const type = "QuorumOverridden";
-  const wish = cluster.spec.quorumOverride;
-  if (wish === undefined || override === "None")
+  const requested = cluster.spec.quorumOverride;
+  if (requested === undefined || override === "None")
     return { type, status: "False", reason: "NotOverridden", message: "the votes decide" };
   if (override === "TooLong") {
     return {
       type,
       status: "False",
       reason: "TooLong",
-      message: `the override is not in force: ${wish.expirationTime} is more than a day ahead; set an earlier expirationTime`,
+      message: `the override is not in force: ${requested.expirationTime} is more than a day ahead; set an earlier expirationTime`,
     };
   }
   if (override === "Expired") {
@@ -253,10 +253,10 @@ function overridden({ cluster, override }: ClusterStatusInput): Finding {
       type,
       status: "False",
       reason: "Expired",
-      message: `the override expired at ${wish.expirationTime}; remove spec.quorumOverride`,
+      message: `the override expired at ${requested.expirationTime}; remove spec.quorumOverride`,
     };
   }
-  const message = `${counted(wish.expectedVotes, "vote")} ${wish.expectedVotes === 1 ? "is" : "are"} expected until ${wish.expirationTime}, because: ${wish.reason}; nothing recovers by itself and other changes wait`;
+  const message = `${counted(requested.expectedVotes, "vote")} ${requested.expectedVotes === 1 ? "is" : "are"} expected until ${requested.expirationTime}, because: ${requested.reason}; nothing recovers by itself and other changes wait`;
   return { type, status: "True", reason: "Overridden", message };
 }
 

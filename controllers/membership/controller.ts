@@ -2,7 +2,7 @@ import { randomBytes as systemRandomBytes } from "node:crypto";
 import { CLUSTER_NODES, CLUSTERS, type ClusterNode, isLeaving, MANAGERS } from "../../crds/index.ts";
 import { type KubeApi, NAMESPACES, patch } from "../../kube/index.ts";
 import type { Clock } from "../../lib/clock.ts";
-import { QnetdSight } from "../qdevice/index.ts";
+import { QnetdObserver } from "../qdevice/index.ts";
 import {
   type Controller,
   inOrder,
@@ -20,12 +20,12 @@ import { HostNames, hostNamesOf, type Resolve, resolveHere } from "./host-names.
 import { IN_USE_LABEL, isInUse } from "./in-use.ts";
 import { planMembership, type View } from "./plan.ts";
 import { holds } from "./quiet-plans.ts";
-import { quorumTurn } from "./quorum-news.ts";
+import { quorumTransition } from "./quorum-events.ts";
 import { buildView, type Memory, type ViewFacts } from "./view.ts";
 import { workOf } from "./writes.ts";
 
 /** The ages of Leases are checked this often. Changes of objects are taken up at once. */
-const LOOK_EVERY_MS = 1_000;
+const REQUEUE_MS = 1_000;
 
 export interface MembershipOptions {
   readonly client: Pick<KubeApi, "get" | "list">;
@@ -47,7 +47,7 @@ export interface MembershipFacts extends ViewFacts {
 export function membershipController(options: MembershipOptions): Controller<Memory, MembershipFacts> {
   const { client, clock, releaseNamespace, randomBytes = systemRandomBytes, resolve = resolveHere } = options;
   const names = new HostNames(resolve, clock);
-  const qnetd = new QnetdSight(client, releaseNamespace, clock);
+  const qnetd = new QnetdObserver(client, releaseNamespace, clock);
   const ifLeaving = (object: { metadata: { resourceVersion?: string } } | undefined, snapshot: () => Snapshot) =>
     snapshot().nodes.some(isLeaving) ? (object?.metadata.resourceVersion ?? "gone") : "";
   return {
@@ -70,7 +70,7 @@ export function membershipController(options: MembershipOptions): Controller<Mem
       ...gatherKeys(client, releaseNamespace, randomBytes),
       ends: ({ namespace }) => isEnding(client, namespace),
       addresses: ({ nodes }) => names.resolve(hostNamesOf(nodes)),
-      qnetd: () => qnetd.look(),
+      qnetd: () => qnetd.observe(),
       nodes: async ({ namespace }) => (await client.list(CLUSTER_NODES, { namespace })).items,
     },
     plan: (snapshot, memory, now, facts) => planNamespace(snapshot, memory, now, facts, releaseNamespace),
@@ -98,23 +98,23 @@ export function planNamespace(
   releaseNamespace: string,
 ): Plan<Memory, MembershipFacts> {
   const { namespace, clusters, nodes, config } = snapshot;
-  const sights = [...snapshot.agents().values()].map(({ sight }) => sight);
-  const known = JSON.stringify([now.changes, sights]);
+  const livenesses = [...snapshot.agents().values()].map(({ liveness }) => liveness);
+  const known = JSON.stringify([now.changes, livenesses]);
   if (before !== undefined && holds(before.rest, known, now.elapsedMs))
-    return { work: NOTHING, memory: before, lookAgainMs: LOOK_EVERY_MS };
+    return { work: NOTHING, memory: before, requeueAfterMs: REQUEUE_MS };
   const label = labelWork(snapshot);
   if (clusters.length === 0 && nodes.length === 0) return { work: label };
 
   const seen = buildView(snapshot, before, now, facts, releaseNamespace);
   if ("needs" in seen) return seen;
-  if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, lookAgainMs: 0 };
+  if ("first" in seen) return { work: inOrder(label, seen.first), memory: seen.memory, requeueAfterMs: 0 };
   const { view } = seen;
   const cached = planMembership(view);
   // The wait for the old, longer watchdog time-out ends only by reports that hosts make after they got the shorter one.
   if (cached.shortensWatchdog && facts.nodes === undefined) return { needs: ["nodes"] };
   const plan = cached.shortensWatchdog ? planMembership({ ...view, nodes: facts.nodes ?? nodes }) : cached;
 
-  const { news, told } = quorumNews(plan.cluster, view, seen.memory);
+  const { news, told } = quorumEvents(plan.cluster, view, seen.memory);
   const isStable = plan.decision.step === "Stable" && plan.jobsToRemove.length === 0 && plan.released.length === 0;
   const { rest: _, behind: behindBefore, ...memory } = seen.memory;
   const behind = behindNow(plan.decision, view, behindBefore, now.elapsedMs);
@@ -122,7 +122,7 @@ export function planNamespace(
     work: inOrder(
       label,
       news,
-      ...deafNews(plan.cluster, view),
+      ...deafEvents(plan.cluster, view),
       workOf(view, plan, { namespace, releaseNamespace, config }),
     ),
     // Each write comes back as a change of the object, and wakes the plan.
@@ -132,7 +132,7 @@ export function planNamespace(
       ...(behind === undefined ? {} : { behind }),
       ...(isStable ? { rest: { known, atMs: now.elapsedMs } } : {}),
     },
-    lookAgainMs: LOOK_EVERY_MS,
+    requeueAfterMs: REQUEUE_MS,
   };
 }
 
@@ -142,25 +142,25 @@ function behindNow(
   before: Memory["behind"],
   nowMs: number,
 ): Memory["behind"] {
-  if (step !== "Load" || node === undefined || agents.get(node)?.sight.state !== "Alive") return undefined;
+  if (step !== "Load" || node === undefined || agents.get(node)?.liveness.state !== "Alive") return undefined;
   return before?.node === node ? before : { node, sinceMs: nowMs };
 }
 
 /** Events follow the status that the Cluster already has. So the next leader does not repeat them. */
-function quorumNews(
+function quorumEvents(
   cluster: View["clusters"][number] | undefined,
   { nodes }: View,
   { quorum }: Memory,
 ): { readonly news: Work; readonly told?: Pick<Memory, "quorum"> } {
   if (cluster === undefined) return { news: NOTHING };
-  const { told, news } = quorumTurn(quorum, cluster, cluster.status, nodes);
+  const { told, news } = quorumTransition(quorum, cluster, cluster.status, nodes);
   if (news === undefined) return { news: NOTHING, told: { quorum: told } };
   const { note, ...event } = news;
   return { news: tell(note, { regarding: cluster, action: "WatchQuorum", ...event }), told: { quorum: told } };
 }
 
 /** One event for each pair of hosts that begin not to hear each other. */
-function deafNews(cluster: View["clusters"][number] | undefined, { deafPairs }: View): Work[] {
+function deafEvents(cluster: View["clusters"][number] | undefined, { deafPairs }: View): Work[] {
   if (cluster === undefined) return [];
   const event = { regarding: cluster, type: "Warning", reason: "HostsDeaf", action: "WatchLinks" } as const;
   return deafPairs.flatMap((pair) => (pair.isNew ? [tell(describePair(pair), event)] : []));

@@ -55,23 +55,23 @@ describe("a pair of hosts that do not hear each other", () => {
 
 describe("a pair is told of", () => {
   const pair = { names: ["n1", "n3"], heardBy: ["n2"] } as const;
-  const look = (nowMs: number, before?: Parameters<typeof lastingPairs>[1], said = "") => {
+  const observe = (nowMs: number, before?: Parameters<typeof lastingPairs>[1], said = "") => {
     const { memory, lasting } = lastingPairs([pair], before, said, nowMs);
     return { memory, isNew: lasting.map(({ isNew }) => isNew) };
   };
   test("once, when it has lasted ten seconds", () => {
-    const first = look(0);
-    const early = look(9_999, first.memory);
-    const due = look(10_000, early.memory);
+    const first = observe(0);
+    const early = observe(9_999, first.memory);
+    const due = observe(10_000, early.memory);
     assert.deepEqual([first.isNew, early.isNew, due.isNew], [[], [], [true]]);
-    assert.deepEqual(look(11_000, due.memory).isNew, [false]);
+    assert.deepEqual(observe(11_000, due.memory).isNew, [false]);
   });
   test("anew when it had ended", () => {
-    const due = look(10_000, look(0).memory);
+    const due = observe(10_000, observe(0).memory);
     const ended = lastingPairs([], due.memory, describePair(pair), 11_000).memory;
-    assert.deepEqual(look(12_000, ended, describePair(pair)).isNew, []);
+    assert.deepEqual(observe(12_000, ended, describePair(pair)).isNew, []);
   });
   test("not again by the next leader, which finds it in the status", () => {
-    assert.deepEqual(look(0, undefined, `the shape: ${describePair(pair)}`).isNew, [false]);
+    assert.deepEqual(observe(0, undefined, `the shape: ${describePair(pair)}`).isNew, [false]);
   });
 });

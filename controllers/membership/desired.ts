@@ -60,8 +60,8 @@ export function desiredFrom(input: DesiredInput): DesiredOutput {
   );
   const desiredNodes: DesiredNode[] = [];
   for (const node of nodes) {
-    const wish = desiredNode(node, input, addresses.get(node.metadata.name) ?? new Map(), links, problems);
-    if (wish !== undefined) desiredNodes.push(wish);
+    const wanted = desiredNode(node, input, addresses.get(node.metadata.name) ?? new Map(), links, problems);
+    if (wanted !== undefined) desiredNodes.push(wanted);
   }
   const hasId = ({ metadata: { name } }: ClusterNode) =>
     input.nodeIds.ids.has(name) || input.nodeIds.problems.some((problem) => problem.node === name);

@@ -42,7 +42,7 @@ describe("three hosts form a ring", { skip: ringUnavailable() }, () => {
     }
     const wanted = `3 members, ${links.map((addressOf) => `${addressOf(2)} 11`).join(", ")}`;
     let is = "";
-    const look = async () => {
+    const poll = async () => {
       const second = ring.nodes[1];
       assert.ok(second);
       const { quorum, running } = await readStatus(second.host, { timeoutMs: TIMEOUT_MS });
@@ -52,7 +52,7 @@ describe("three hosts form a ring", { skip: ringUnavailable() }, () => {
       is = `${quorum.state === "Running" ? quorum.members.length : 0} members, ${up?.join(", ")}`;
       return is === wanted;
     };
-    await until(wanted, look, () => `${is}\n${ring.nodes[1]?.log()}`);
+    await until(wanted, poll, () => `${is}\n${ring.nodes[1]?.log()}`);
     for (const node of ring.nodes) await node.kill();
   }
 

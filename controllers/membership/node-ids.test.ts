@@ -4,10 +4,15 @@ import type { ClusterNode } from "../../crds/index.ts";
 import { fc } from "../../lib/testing/properties.ts";
 import { type NodeIdsInput, nodeIdsOf } from "./node-ids.ts";
 
-const node = (name: string, wish?: number, has?: number, creationTimestamp = "2026-01-01T00:00:00Z"): ClusterNode =>
+const node = (
+  name: string,
+  requested?: number,
+  has?: number,
+  creationTimestamp = "2026-01-01T00:00:00Z",
+): ClusterNode =>
   ({
     metadata: { name, creationTimestamp },
-    spec: wish === undefined ? {} : { nodeId: wish },
+    spec: requested === undefined ? {} : { nodeId: requested },
     status: has === undefined ? {} : { nodeId: has },
   }) as ClusterNode;
 const ids = (nodes: readonly ClusterNode[], more: Partial<NodeIdsInput> = {}) => {
@@ -53,7 +58,7 @@ describe("the id of a node", () => {
         fc.uniqueArray(fc.integer({ min: 1, max: 5 })),
         (some, left) => {
           const former = left.map((nodeId) => ({ name: `gone${nodeId}`, nodeId }));
-          const nodes = some.map(([wish, has], n) => node(`n${n}`, wish, has));
+          const nodes = some.map(([requested, has], n) => node(`n${n}`, requested, has));
           const given = nodeIdsOf({ nodes, running: new Map(), former, awaitsHosts: false }).ids;
           const all = [...given.values(), ...left];
           assert.equal(new Set(all).size, all.length);

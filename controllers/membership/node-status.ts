@@ -10,7 +10,7 @@ import {
 import { conditionsOf, type Finding } from "../conditions.ts";
 import { counted } from "../counted.ts";
 import { foreignDevices } from "../foreign-devices.ts";
-import type { AgentSight } from "../runtime/index.ts";
+import type { AgentLiveness } from "../runtime/index.ts";
 import type { LinkAnswer } from "./addresses.ts";
 import type { Problem } from "./problem.ts";
 import type { Agreement } from "./reports.ts";
@@ -34,7 +34,7 @@ export interface NodeStatusInput {
   readonly published: Published | undefined;
   readonly decision: Decision;
   readonly agreement: Agreement | undefined;
-  readonly agent: AgentSight;
+  readonly agent: AgentLiveness;
   readonly answers: ReadonlyMap<number, LinkAnswer>;
   readonly problems: readonly Problem[];
   /** What live agents say of its fence devices. */
@@ -73,7 +73,7 @@ export function nodeStatus(input: NodeStatusInput): ClusterNodeStatus {
  * Of a node in a namespace without a Cluster. All else stays as it was said last: it is what fences are judged by when the Cluster comes
  * back.
  */
-export function nodeStatusWithoutCluster(node: ClusterNode, agent: AgentSight, now: string): ClusterNodeStatus {
+export function nodeStatusWithoutCluster(node: ClusterNode, agent: AgentLiveness, now: string): ClusterNodeStatus {
   const { metadata, status } = node;
   const kept = Object.fromEntries(
     NODE_STATUS_KEYS.flatMap((key) => (status?.[key] === undefined ? [] : [[key, status[key]]])),

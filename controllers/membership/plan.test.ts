@@ -59,7 +59,7 @@ const job = (guestName: string, target: string): ReplicationJob => ({
 });
 const runs = (version: number): ClusterNodeStatus => ({ corosync: { running: true, configVersion: version } });
 const alive = (nodeId: number, members: number[] = [1, 2, 3], quorate = true): AgentReport => ({
-  sight: { state: "Alive" },
+  liveness: { state: "Alive" },
   fenced: false,
   membership: { ringId: "1.4", quorate, members, nodeId },
 });
@@ -88,7 +88,7 @@ function settled(changes: Partial<View> = {}): View {
     agents: new Map(
       (changes.nodes ?? view().nodes).map(({ metadata }) => [
         metadata.name,
-        { sight: { state: "Alive" }, fenced: false },
+        { liveness: { state: "Alive" }, fenced: false },
       ]),
     ),
   });
@@ -168,16 +168,16 @@ describe("a settled cluster", () => {
     const start = settled({ clusters: [{ ...now, status: { ...before, conditions: earlier } }] });
     const quiet = planMembership(start).clusterStatuses.get("lab")?.conditions;
     assert.ok(quiet?.every(({ lastTransitionTime }) => lastTransitionTime === "2026-01-01T00:00:00Z"));
-    const agents = new Map(start.agents).set("n3", { sight: { state: "Silent", forSeconds: 10 }, fenced: false });
+    const agents = new Map(start.agents).set("n3", { liveness: { state: "Silent", forSeconds: 10 }, fenced: false });
     const changed = planMembership({ ...start, agents }).clusterStatuses.get("lab")?.conditions;
     assert.equal(changed?.find(({ type }) => type === "Ready")?.lastTransitionTime, "2026-11-21T01:00:00Z");
   });
 });
 
 describe("agents", () => {
-  const silent = (state: AgentReport["sight"], fenced = false) => {
+  const silent = (state: AgentReport["liveness"], fenced = false) => {
     const start = settled();
-    return planMembership({ ...start, agents: new Map(start.agents).set("n3", { sight: state, fenced }) });
+    return planMembership({ ...start, agents: new Map(start.agents).set("n3", { liveness: state, fenced }) });
   };
   test("one that is silent is AgentLost; its node stays a member and its Cluster is not Ready", () => {
     const plan = silent({ state: "Silent", forSeconds: 10 });
@@ -190,8 +190,8 @@ describe("agents", () => {
     assert.equal(plan.decision.publish, undefined);
   });
   test("of one whose host is no member, nobody says that its guests run on", () => {
-    const sight = { state: "Silent", forSeconds: 10 } as const;
-    const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])])).set("n3", { sight, fenced: false });
+    const liveness = { state: "Silent", forSeconds: 10 } as const;
+    const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])])).set("n3", { liveness, fenced: false });
     const said = found(planMembership({ ...settled(), agents }), "AgentReady", "n3") ?? "";
     assert.match(said, /^False AgentLost: .* whether its guests run is not known/);
   });
@@ -212,14 +212,14 @@ describe("agents", () => {
     const nodes = start.nodes.map((one) =>
       one.metadata.name === "n3" ? { ...one, status: { ...one.status, conditions: [said] } } : one,
     );
-    const agents = new Map(start.agents).set("n3", { sight: { state: "NeverSeen" }, fenced: false });
+    const agents = new Map(start.agents).set("n3", { liveness: { state: "NeverSeen" }, fenced: false });
     const plan = planMembership({ ...start, nodes, agents });
     for (const type of ["Ready", "AgentReady"])
       assert.equal(found(plan, type, "n3"), `False HostNotAssigned: ${message}`);
   });
   test("most of them silent: quorum is Unknown, and nothing is changed", () => {
     const start = settled({ clusters: [cluster({ tokenMilliseconds: 5000 })] });
-    const lost: AgentReport = { sight: { state: "Silent", forSeconds: 20 }, fenced: false };
+    const lost: AgentReport = { liveness: { state: "Silent", forSeconds: 20 }, fenced: false };
     const wanted = {
       ...start,
       clusters: [cluster({ tokenMilliseconds: 6000 })],
@@ -248,7 +248,7 @@ describe("problems are named", () => {
     const plan = planMembership({
       ...start,
       nodes: [...start.nodes, both],
-      agents: new Map(start.agents).set("n4", { sight: { state: "Alive" }, fenced: false }),
+      agents: new Map(start.agents).set("n4", { liveness: { state: "Alive" }, fenced: false }),
     });
     assert.match(found(plan, "Member", "n4") ?? "", /^False AmbiguousAddress: .*10\.6\.0\.4 and 10\.6\.0\.44/);
     assert.match(found(plan, "Ready") ?? "", /^False Join: ConfigInSync: .*10\.6\.0\.4 and 10\.6\.0\.44/);
@@ -309,7 +309,7 @@ describe("problems are named", () => {
       planMembership({
         ...start,
         nodes: [...start.nodes, node(4, given, { ...node(4).status, corosync: { running: false }, prechecks })],
-        agents: new Map(start.agents).set("n4", { sight: { state: "Alive" }, fenced: false }),
+        agents: new Map(start.agents).set("n4", { liveness: { state: "Alive" }, fenced: false }),
       });
     assert.match(found(with4({}), "Member", "n4") ?? "", /^False Join: n4 cannot join: the clock is 30 s off/);
     const waits = with4({ ignorePrechecks: ["TimeInSync"] });
@@ -463,7 +463,7 @@ describe("problems are named", () => {
     const agents = new Map([1, 2].map((n) => [`n${n}`, alive(n, [1, 2])]));
     const member = () => found(planMembership({ ...settled(), nodes, agents }), "Member", "n3");
     assert.match(member() ?? "", /^False NotInMembership/, "that was long ago: its agent is silent");
-    agents.set("n3", { sight: { state: "Alive" }, fenced: false });
+    agents.set("n3", { liveness: { state: "Alive" }, fenced: false });
     assert.equal(member(), "False ConfigNotLoaded: HostNameTaken: this host calls itself");
   });
   test("IPv6, and a mesh of cables without one network: addresses, status and ports", () => {
@@ -547,7 +547,7 @@ describe("the longest time until a host notices a cut", () => {
     assert.deepEqual(shown(lowered([1, 2, 3].map((n) => says(n, 2, fast)))), [3630, 3630]);
   });
   test("stays while one is silent, however long, and however little it has ever said", () => {
-    const silent: [string, AgentReport] = ["n1", { sight: { state: "Silent", forSeconds: 60 }, fenced: false }];
+    const silent: [string, AgentReport] = ["n1", { liveness: { state: "Silent", forSeconds: 60 }, fenced: false }];
     const rest = [says(2, 2, fast), says(3, 2, fast)];
     // It may have loaded the longer one since it spoke, when that was published in between.
     for (const n1 of [says(1, 1, slow), says(1, 1, fast), says(1, 1), node(1)])
@@ -807,7 +807,7 @@ describe("a node that leaves", () => {
       ]);
     const plan = (third: ClusterNode, agent: AgentReport) =>
       planMembership({ ...start, published: gone, nodes: [...start.nodes.slice(0, 2), third], agents: agents(agent) });
-    const silent: AgentReport = { sight: { state: "Silent", forSeconds: 60 }, fenced: false };
+    const silent: AgentReport = { liveness: { state: "Silent", forSeconds: 60 }, fenced: false };
     const dead = plan(node(3, {}, runs(1), leaving), silent);
     assert.match(
       found(dead, "Removable", "n3") ?? "",
@@ -815,10 +815,12 @@ describe("a node that leaves", () => {
     );
     assert.equal(dead.decision.publish, undefined);
     const isOut = ({ decision }: Plan) => decision.publish?.config.nodes.every(({ name }) => name !== "n3") ?? false;
-    assert.ok(isOut(plan(node(3, {}, runs(1), leaving), { sight: { state: "Fenced" }, fenced: true })), "fenced");
+    assert.ok(isOut(plan(node(3, {}, runs(1), leaving), { liveness: { state: "Fenced" }, fenced: true })), "fenced");
     assert.ok(isOut(plan(node(3, { detach: { confirm: "n3" } }, runs(1), leaving), silent)), "confirmed by name");
     assert.ok(
-      isOut(plan(node(3, {}, { corosync: { running: false } }, leaving), { sight: { state: "Alive" }, fenced: false })),
+      isOut(
+        plan(node(3, {}, { corosync: { running: false } }, leaving), { liveness: { state: "Alive" }, fenced: false }),
+      ),
       "its agent says so",
     );
     const fencedSince = {
@@ -843,7 +845,7 @@ describe("a node that leaves", () => {
       planMembership({
         ...start,
         nodes: [...start.nodes, node(3, {}, status, leaving)],
-        agents: new Map(start.agents).set("n3", { sight: { state: "Alive" }, fenced: false }),
+        agents: new Map(start.agents).set("n3", { liveness: { state: "Alive" }, fenced: false }),
       });
     assert.deepEqual(plan(runs(1)).released, []);
     assert.deepEqual(
@@ -894,7 +896,7 @@ describe("a ClusterNode that was applied again while its corosync runs", () => {
     const nodes = start.nodes.map((each) => (each.metadata.name === "n2" ? withoutId(each) : each));
     assert.equal(planMembership({ ...start, nodes }).nodeStatuses.get("n2")?.nodeId, 2);
     const said: AgentReport = {
-      sight: { state: "Alive" },
+      liveness: { state: "Alive" },
       fenced: false,
       membership: { ringId: "1.4", quorate: true, members: [1, 2, 3], nodeId: 1, names: ["n1", "n2", "n3"] },
     };

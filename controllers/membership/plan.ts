@@ -258,7 +258,7 @@ function withoutCluster({ nodes, agents, ends, wallMs }: View): Plan {
   const staying = ends ? [] : nodes.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const statuses = staying.map((node) => {
     const { name } = node.metadata;
-    const agent = agents.get(name)?.sight ?? { state: "NeverSeen" as const };
+    const agent = agents.get(name)?.liveness ?? { state: "NeverSeen" as const };
     return [name, nodeStatusWithoutCluster(node, agent, rfc3339(wallMs))] as const;
   });
   return {
@@ -273,7 +273,7 @@ function withoutCluster({ nodes, agents, ends, wallMs }: View): Plan {
 }
 
 function isAlive({ agents }: Pick<View, "agents">, name: string): boolean {
-  return agents.get(name)?.sight.state === "Alive";
+  return agents.get(name)?.liveness.state === "Alive";
 }
 
 function removalsOf({ nodes, guests, resources, jobs, agents }: View): Map<string, RemovalFacts> {
@@ -285,7 +285,7 @@ function removalsOf({ nodes, guests, resources, jobs, agents }: View): Map<strin
         guests,
         resources,
         jobs,
-        alive: agent?.sight.state === "Alive",
+        alive: agent?.liveness.state === "Alive",
         fenced: agent?.fenced ?? false,
         nobodyStays: nobodyStays(nodes),
       });
@@ -401,7 +401,7 @@ function nodeStatuses(
   return new Map(
     view.nodes.map((node) => {
       const { name } = node.metadata;
-      const agent = view.agents.get(name)?.sight ?? { state: "NeverSeen" as const };
+      const agent = view.agents.get(name)?.liveness ?? { state: "NeverSeen" as const };
       return [
         name,
         nodeStatus({

@@ -19,10 +19,10 @@ export interface QDeviceProblem {
 }
 
 /** The QDevice for these nodes. Its votes depend on the number of nodes. */
-export function deviceFor(wish: DesiredQDevice, nodes: readonly ConfigNode[]): ConfigQDevice | QDeviceProblem {
-  const { host, port, tieBreaker } = wish;
+export function deviceFor(desired: DesiredQDevice, nodes: readonly ConfigNode[]): ConfigQDevice | QDeviceProblem {
+  const { host, port, tieBreaker } = desired;
   const odd = nodes.length % 2 === 1;
-  const algorithm = wish.algorithm ?? (odd ? "lms" : "ffsplit");
+  const algorithm = desired.algorithm ?? (odd ? "lms" : "ffsplit");
   const other = nodes.find(({ votes }) => votes !== 1);
   if (nodes.length < 2) {
     return {
@@ -36,7 +36,7 @@ export function deviceFor(wish: DesiredQDevice, nodes: readonly ConfigNode[]): C
       message: `a QDevice needs every node to have one vote, and ${other.name} has ${other.votes}; set its spec.votes to 1, or remove spec.qdevice`,
     };
   }
-  if (odd && !wish.allowOddNodes) {
+  if (odd && !desired.allowOddNodes) {
     return {
       problem: "OddNodes",
       message:
@@ -51,6 +51,7 @@ export function deviceFor(wish: DesiredQDevice, nodes: readonly ConfigNode[]): C
       message: `spec.qdevice.tieBreaker: no node has the id ${tieBreaker}; the ids are ${ids}`,
     };
   }
-  if (host === undefined) return { problem: "NoHost", message: wish.held ?? "it is not known where corosync-qnetd is" };
+  if (host === undefined)
+    return { problem: "NoHost", message: desired.held ?? "it is not known where corosync-qnetd is" };
   return { host, port, algorithm, tieBreaker, votes: algorithm === "ffsplit" ? 1 : nodes.length - 1 };
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { Cluster, ClusterNode, ClusterStatus } from "../../crds/index.ts";
-import { type QuorumTold, quorumTurn } from "./quorum-news.ts";
+import { type LastQuorumEvent, quorumTransition } from "./quorum-events.ts";
 
 const status = (reason: string): ClusterStatus => ({
   conditions: [{ type: "Quorate", status: "True", reason, message: `as ${reason}`, lastTransitionTime: "" }],
@@ -16,10 +16,10 @@ const node = (name: string, quorate: boolean): ClusterNode =>
 const alike = [node("n1", true), node("n2", true)];
 
 class QuorumWatch {
-  #told: QuorumTold | undefined;
+  #told: LastQuorumEvent | undefined;
 
-  look(cluster: Cluster, status: ClusterStatus, nodes: readonly ClusterNode[]) {
-    const { told, news } = quorumTurn(this.#told, cluster, status, nodes);
+  observe(cluster: Cluster, status: ClusterStatus, nodes: readonly ClusterNode[]) {
+    const { told, news } = quorumTransition(this.#told, cluster, status, nodes);
     this.#told = told;
     return news;
   }
@@ -28,7 +28,7 @@ class QuorumWatch {
 /** What is told by controllers that begin with this condition and then see these. */
 const told = (first: string | undefined, seen: readonly string[], nodes = alike) => {
   const watch = new QuorumWatch();
-  return seen.flatMap((reason) => watch.look(cluster(first), status(reason), nodes)?.reason ?? []);
+  return seen.flatMap((reason) => watch.observe(cluster(first), status(reason), nodes)?.reason ?? []);
 };
 
 describe("people are told of the quorum", () => {
@@ -55,14 +55,14 @@ describe("people are told of the quorum", () => {
     assert.deepEqual(told("Quorate", ["NoReports", "NoReports", "Quorate"]), ["QuorumUnknown", "Quorate"]);
     assert.deepEqual(told("Quorate", ["NoReports"], [node("n2", false), node("n1", false)]), ["QuorumLost"]);
     const watch = new QuorumWatch();
-    assert.equal(watch.look(cluster("Quorate"), status("NoReports"), alike)?.reason, "QuorumUnknown");
-    const news = watch.look(cluster("Quorate"), status("NoReports"), [node("n2", false), node("n1", false)]);
+    assert.equal(watch.observe(cluster("Quorate"), status("NoReports"), alike)?.reason, "QuorumUnknown");
+    const news = watch.observe(cluster("Quorate"), status("NoReports"), [node("n2", false), node("n1", false)]);
     assert.match(news?.note ?? "", /^the cluster has lost its quorum \(corosync of n1, n2 last reported no quorum\)/);
   });
 
   test("of another Cluster object by itself", () => {
     const watch = new QuorumWatch();
-    assert.equal(watch.look(cluster("Quorate"), status("Quorate"), alike), undefined);
-    assert.equal(watch.look(cluster(undefined, "u2"), status("NotQuorate"), alike), undefined);
+    assert.equal(watch.observe(cluster("Quorate"), status("Quorate"), alike), undefined);
+    assert.equal(watch.observe(cluster(undefined, "u2"), status("NotQuorate"), alike), undefined);
   });
 });

@@ -4,7 +4,7 @@ import type { Cluster, ClusterNode, ClusterStatus } from "../../crds/index.ts";
 /** `Silent`: nobody reports, and no host has said last that it has no quorum. */
 export type QuorumStanding = "Quorate" | "Lost" | "Silent";
 
-export interface QuorumNews {
+export interface QuorumEvent {
   readonly type: "Normal" | "Warning";
   readonly reason: "Quorate" | "QuorumLost" | "QuorumUnknown";
   readonly note: string;
@@ -32,7 +32,7 @@ export function quorumStanding(
 }
 
 /** The last event that people got about a cluster. */
-export interface QuorumTold {
+export interface LastQuorumEvent {
   /** Of the Cluster object. */
   readonly uid: string | undefined;
   readonly standing: QuorumStanding | undefined;
@@ -43,16 +43,16 @@ export interface QuorumTold {
  * @param told undefined: these controllers have just begun, and use the condition that their predecessors wrote
  * @param status of the cluster now
  */
-export function quorumTurn(
-  told: QuorumTold | undefined,
+export function quorumTransition(
+  told: LastQuorumEvent | undefined,
   cluster: Cluster,
   status: ClusterStatus | undefined,
   nodes: readonly ClusterNode[],
-): { readonly told: QuorumTold; readonly news?: QuorumNews } {
+): { readonly told: LastQuorumEvent; readonly news?: QuorumEvent } {
   const { uid } = cluster.metadata;
   const before = told !== undefined && told.uid === uid ? told.standing : quorumStanding(cluster.status, nodes);
   const after = next(before, quorumStanding(status, nodes));
-  const news = after === before ? undefined : quorumNews(before, after, conditionOf(status)?.message ?? "", nodes);
+  const news = after === before ? undefined : quorumEvents(before, after, conditionOf(status)?.message ?? "", nodes);
   return { told: { uid, standing: after }, ...(news === undefined ? {} : { news }) };
 }
 
@@ -62,12 +62,12 @@ function next(before: QuorumStanding | undefined, now: QuorumStanding | undefine
   return before === "Lost" && now === "Silent" ? before : now;
 }
 
-function quorumNews(
+function quorumEvents(
   before: QuorumStanding | undefined,
   after: QuorumStanding | undefined,
   message: string,
   nodes: readonly ClusterNode[],
-): QuorumNews | undefined {
+): QuorumEvent | undefined {
   if (before === undefined) return undefined;
   if (after === "Quorate")
     return { type: "Normal", reason: "Quorate", note: `the cluster is quorate again: ${message}` };

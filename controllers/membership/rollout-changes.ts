@@ -238,10 +238,11 @@ function dropLink(
 
 /** Votes are given one at a time, and only to members: the vote of an absent node would only make a majority harder. */
 function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Change | undefined {
-  const wish = (name: string) => desired.nodes.find((node) => node.name === name && node.leaving === undefined)?.votes;
+  const desiredVotes = (name: string) =>
+    desired.nodes.find((node) => node.name === name && node.leaving === undefined)?.votes;
   const isMember = ({ nodeId }: ConfigNode) => observed.membership?.has(nodeId) ?? false;
-  const more = config.nodes.find((node) => node.votes < (wish(node.name) ?? 0) && isMember(node));
-  const fewer = config.nodes.find((node) => node.votes > (wish(node.name) ?? node.votes));
+  const more = config.nodes.find((node) => node.votes < (desiredVotes(node.name) ?? 0) && isMember(node));
+  const fewer = config.nodes.find((node) => node.votes > (desiredVotes(node.name) ?? node.votes));
   const node = more ?? fewer;
   if (node === undefined) return undefined;
   const next = withVotes(config, node.name, node.votes + (node === more ? 1 : -1));
@@ -252,7 +253,7 @@ function votes(config: CorosyncConfig, desired: Desired, observed: Observed): Ch
   return {
     step: "ChangeVotes",
     node: node.name,
-    reason: `${node.name} gets ${counted(wish(node.name) ?? 0, "vote")}`,
+    reason: `${node.name} gets ${counted(desiredVotes(node.name) ?? 0, "vote")}`,
     config: next,
   };
 }

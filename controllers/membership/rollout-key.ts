@@ -30,24 +30,24 @@ const STEP = "RotateKey";
 /** The first step, or why it must wait. Undefined: the key is the one that is wanted. */
 export function beginRotation(published: Published, desired: Desired, observed: Observed): KeyStep | undefined {
   const { key } = published;
-  const wish = desired.key;
-  if (key === undefined || wish === undefined || wish.generation === key.generation) return undefined;
+  const desiredKey = desired.key;
+  if (key === undefined || desiredKey === undefined || desiredKey.generation === key.generation) return undefined;
   const { refused } = key;
-  if (refused?.generation === wish.generation && observed.publishedForMs < REFUSED_FOR_MS) {
+  if (refused?.generation === desiredKey.generation && observed.publishedForMs < REFUSED_FOR_MS) {
     const minutes = Math.ceil((REFUSED_FOR_MS - observed.publishedForMs) / 60_000);
     const reason = `the key was not rotated: ${refused.reason}; it is tried again in ${minutes} min, or with another keyGeneration`;
     return { step: STEP, node: refused.node, reason };
   }
-  if (wish.next === undefined) return { step: STEP, reason: "a new key is being made" };
+  if (desiredKey.next === undefined) return { step: STEP, reason: "a new key is being made" };
   for (const node of published.config.nodes) {
     const obstacle = obstacleOf(node, published, key, observed);
     if (obstacle !== undefined) return { step: STEP, node: node.name, reason: `the key is rotated later: ${obstacle}` };
   }
   const next: PublishedKey = {
-    fingerprint: wish.next,
+    fingerprint: desiredKey.next,
     revision: key.revision + 1,
     generation: key.generation,
-    rotatesTo: wish.generation,
+    rotatesTo: desiredKey.generation,
     replaces: key.fingerprint,
   };
   return { step: STEP, reason: "all hosts get a new key", publish: { ...published, key: next } };

@@ -134,7 +134,7 @@ interface Host {
   brokenLinks: Set<number>;
 }
 
-const wish = (n: number): DesiredNode => ({ name: `n${n}`, nodeId: n, votes: 1 });
+const desiredNode = (n: number): DesiredNode => ({ name: `n${n}`, nodeId: n, votes: 1 });
 
 /** @param networks link number -> the third number of its addresses */
 const linksOf = (names: readonly string[], networks: Record<number, number>) =>
@@ -155,7 +155,7 @@ function desired(nodes: number, changes: Partial<Desired> = {}): Desired {
     tokenCoefficientMilliseconds: 125,
     realtime: true,
     links: linksOf(ALL, { 0: 0, 1: 1 }),
-    nodes: Array.from({ length: nodes }, (_, n) => wish(n + 1)),
+    nodes: Array.from({ length: nodes }, (_, n) => desiredNode(n + 1)),
     ...changes,
   };
 }
@@ -214,7 +214,7 @@ describe("a fourth node joins", () => {
   test("members first, without a vote, then it starts, then it votes", () => {
     const world = new World(3);
     world.settle();
-    world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(4)] };
+    world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(4)] };
     world.boot("n4");
     const before = world.history.length;
     world.settle();
@@ -232,7 +232,7 @@ describe("a fourth node joins", () => {
   test("is not admitted while one member has not loaded the configuration", () => {
     const world = new World(3);
     world.settle();
-    world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(4)] };
+    world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(4)] };
     world.boot("n4");
     world.host("n2").loads = false;
     world.decide();
@@ -243,7 +243,7 @@ describe("a fourth node joins", () => {
   test("that never starts costs nobody the quorum", () => {
     const world = new World(1);
     world.settle();
-    world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(2)] };
+    world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(2)] };
     world.boot("n2").loads = false;
     for (let turn = 0; turn < 20; turn += 1) {
       world.decide();
@@ -256,7 +256,7 @@ describe("a fourth node joins", () => {
     const world = new World(3);
     world.settle();
     Object.assign(world.host("n3"), { alive: false, running: false });
-    world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(4)] };
+    world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(4)] };
     world.boot("n4");
     assert.match(world.decide().reason, /n4 joins when all nodes are members; n3 is not/);
   });
@@ -532,7 +532,7 @@ describe("a QDevice", () => {
       tieBreaker: "lowest",
       votes: 1,
     });
-    world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(3), wish(4)] };
+    world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(3), desiredNode(4)] };
     for (const name of ["n3", "n4"]) world.boot(name);
     world.steps.length = 0;
     world.settle();
@@ -601,7 +601,7 @@ describe("whatever happens in whatever order", () => {
       (name): Act =>
         (world) => {
           if (world.desired.nodes.some((node) => node.name === name)) return;
-          world.desired = { ...world.desired, nodes: [...world.desired.nodes, wish(Number(name.slice(1)))] };
+          world.desired = { ...world.desired, nodes: [...world.desired.nodes, desiredNode(Number(name.slice(1)))] };
           if (!world.hosts.has(name)) world.boot(name);
         },
     ),
@@ -712,7 +712,7 @@ describe("whatever happens in whatever order", () => {
     );
     world.desired = {
       ...world.desired,
-      nodes: nodes.some(({ leaving }) => leaving === undefined) ? nodes : [...nodes, wish(9)],
+      nodes: nodes.some(({ leaving }) => leaving === undefined) ? nodes : [...nodes, desiredNode(9)],
       links: linksOf([...ALL, "n9"], { 0: 0, 1: 1 }),
     };
     for (const { name } of world.desired.nodes) if (!world.hosts.has(name)) world.boot(name);

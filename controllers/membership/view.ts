@@ -11,7 +11,7 @@ import { keyOfMembers } from "./key-of-members.ts";
 import { agreementOf, awaitsHosts, type View } from "./plan.ts";
 import { readPublished } from "./publication.ts";
 import type { Rest } from "./quiet-plans.ts";
-import type { QuorumTold } from "./quorum-news.ts";
+import type { LastQuorumEvent } from "./quorum-events.ts";
 import type { Published } from "./rollout-types.ts";
 
 const KEY_TTL_MS = 30_000;
@@ -35,7 +35,7 @@ export interface Memory {
   readonly keyRecipient?: Recipient | undefined;
   /** Uids of the Clusters. For a new Cluster, agents are waited for anew. */
   readonly clusters: string;
-  readonly quorum?: QuorumTold;
+  readonly quorum?: LastQuorumEvent;
   readonly deaf?: DeafMemory;
   readonly rest?: Rest;
 }
@@ -70,9 +70,9 @@ export function buildView(
   let { obstacle } = read;
   const { published } = read;
   // A key is made only after the hosts have said whether they have one.
-  const mayLook = !isNew(published, nodes) || (isSaid(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
-  if (obstacle === undefined && clusters.length > 0 && mayLook) {
-    const key = lookForKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
+  const mayRead = !isNew(published, nodes) || (isSaid(nodes) && !awaitsHosts({ nodes, agents, agentsForMs }));
+  if (obstacle === undefined && clusters.length > 0 && mayRead) {
+    const key = observeKey(snapshot, published, memory, now.elapsedMs, facts, releaseNamespace);
     if ("needs" in key || "first" in key) return key;
     ({ memory, obstacle } = key);
   }
@@ -86,7 +86,7 @@ export function buildView(
     ...(usesQnetd ? (["qnetd"] as const) : []),
   ];
   if (needs.some((name) => facts[name] === undefined)) return { needs };
-  const alive = new Set([...agents].flatMap(([name, { sight }]) => (sight.state === "Alive" ? [name] : [])));
+  const alive = new Set([...agents].flatMap(([name, { liveness }]) => (liveness.state === "Alive" ? [name] : [])));
   const deaf = lastingPairs(
     deafPairs(published?.config.nodes ?? [], nodes, alive),
     before?.deaf,
@@ -119,7 +119,7 @@ export function buildView(
 }
 
 /** Reads the key from time to time, and at once when another one is wanted than the last time. */
-function lookForKey(
+function observeKey(
   snapshot: Snapshot,
   published: Published | undefined,
   memory: Memory,
@@ -164,7 +164,7 @@ function lookForKey(
 function membersKey(snapshot: Snapshot, published: Published | undefined, clusterName: string) {
   const { nodes } = snapshot;
   const agents = snapshot.agents();
-  const alive = new Set([...agents].flatMap(([name, { sight }]) => (sight.state === "Alive" ? [name] : [])));
+  const alive = new Set([...agents].flatMap(([name, { liveness }]) => (liveness.state === "Alive" ? [name] : [])));
   const agreement = agreementOf({ nodes, agents, published });
   return keyOfMembers({ nodes, alive, clusterName, published, agreement });
 }
@@ -173,7 +173,7 @@ function membersKey(snapshot: Snapshot, published: Published | undefined, cluste
 function isLoaded(published: Published | undefined, snapshot: Snapshot): boolean {
   const agents = snapshot.agents();
   return snapshot.nodes.every(({ metadata: { name }, status }) => {
-    const isHeard = agents.get(name)?.sight.state === "Alive" && status?.corosync?.running === true;
+    const isHeard = agents.get(name)?.liveness.state === "Alive" && status?.corosync?.running === true;
     return !isHeard || status.corosync?.configVersion === published?.version;
   });
 }
@@ -193,7 +193,7 @@ function remember(
   };
   const isSame = before?.clusters === uids;
   const agentsSinceMs = isSame ? before.agentsSinceMs : undefined;
-  const isHeard = [...agents.values()].some(({ sight }) => sight.state === "Alive");
+  const isHeard = [...agents.values()].some(({ liveness }) => liveness.state === "Alive");
   return {
     ...known,
     clusters: uids,
@@ -237,7 +237,7 @@ function isNew(published: Published | undefined, nodes: readonly ClusterNode[]):
   const isOfAnother = ({ status }: ClusterNode) =>
     status?.corosync?.running === true || status?.found?.keyFingerprint !== undefined;
   // The key of a cluster that was given up is replaced.
-  return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "BeginAnew");
+  return published === undefined && !nodes.some((node) => isOfAnother(node) && decidedOf(node) !== "StartAsNew");
 }
 
 function isSaid(nodes: readonly ClusterNode[]): boolean {

@@ -269,15 +269,15 @@ class HistoryModel {
 
   #crmSeesCluster(): void {
     this.#crmCluster = this.server.cluster;
-    this.#crmLooks();
+    this.#crmObserves();
   }
 
   #crmSeesNodes(): void {
     this.#crmNodes = this.server.nodes;
-    this.#crmLooks();
+    this.#crmObserves();
   }
 
-  #crmLooks(): void {
+  #crmObserves(): void {
     const result = timingsToFenceBy({ cluster: this.#crmCluster, nodes: this.#crmNodes });
     this.waits = result.ok ? Math.floor(result.timings.watchdog.milliseconds / 1000) : undefined;
     this.#awaited = result.ok ? this.#crmCluster.status?.config?.longestWatchdogTimeoutSeconds : undefined;

@@ -99,7 +99,7 @@ function planMirrors(
     const work = deleted.map((record) =>
       setFinalizers(record, record.metadata.finalizers?.filter((name) => name !== FINALIZER) ?? []),
     );
-    return { work: apart(...work), lookAgainMs: IDLE_MS };
+    return { work: apart(...work), requeueAfterMs: IDLE_MS };
   }
   const needsRoots = peers.length > 0 && now.elapsedMs - (memory?.roots?.atMs ?? -Infinity) >= IDLE_MS;
   const needs = (
@@ -126,7 +126,7 @@ function planMirrors(
   return {
     work: planSite(seen, snapshot, found),
     memory: { ...kept, roots },
-    lookAgainMs: isBusy ? BUSY_MS : RENEWED_MS,
+    requeueAfterMs: isBusy ? BUSY_MS : RENEWED_MS,
   };
 }
 
@@ -142,7 +142,7 @@ export function siteOf(
   before: readonly LeaseBeat[] = [],
 ): Site {
   const agents = snapshot.agents();
-  const alive = [...agents].flatMap(([node, { sight }]) => (sight.state === "Alive" ? [node] : []));
+  const alive = [...agents].flatMap(([node, { liveness }]) => (liveness.state === "Alive" ? [node] : []));
   const beats = beatsIn(snapshot.leases);
   const boots = (those: readonly LeaseBeat[]) => those.map(({ bootId }) => bootId).sort();
   const renewed = beats.filter((beat) =>
@@ -161,8 +161,8 @@ export function siteOf(
     liveBoots: boots(beatsIn(ofAlive)),
     overlap: { before: boots(before), renewed: boots(renewed) },
     isLost: (node) => {
-      const sight = agents.get(node)?.sight;
-      return sight?.state === "Silent" ? sight.forSeconds >= 60 : sight?.state !== "Alive";
+      const liveness = agents.get(node)?.liveness;
+      return liveness?.state === "Silent" ? liveness.forSeconds >= 60 : liveness?.state !== "Alive";
     },
   };
 }

@@ -12,7 +12,7 @@ const NOW = "2026-01-01T12:00:00Z";
 const ROOT = { name: "root", storageName: "tank", size: "1Gi", replicate: true };
 const MACHINE = { driver: "QEMU", agent: "Disabled", networks: [{ name: "lan", bridge: "vmbr0" }] } as const;
 
-const nothingGiven = () => ({ wish: {}, leases: undefined, vmid: undefined, load: new Map() });
+const nothingGiven = () => ({ promotionRequest: {}, leases: undefined, vmid: undefined, load: new Map() });
 
 function guest(spec: object = {}, metadata: object = {}): Guest {
   const status = { vmid: 100, state: "Running", volumes: [{ name: "root" }, { name: "data" }] };
@@ -207,7 +207,7 @@ it("a promoted guest's first run has the volumes that were added at the peer", (
   const earlier = { ...guest(), status: { nodeName: "n1", vmid: 100, volumes: [ROOT] } };
   const there = site({ guestMirrors: [one], guests: new Map([["web", earlier]]) });
   const next = nextStatus(there, one, {
-    wish: { isPrepared: true },
+    promotionRequest: { isPrepared: true },
     leases: undefined,
     vmid: undefined,
     load: new Map(),
@@ -268,7 +268,12 @@ describe("a standby", () => {
   it("neither takes nor stops another Guest of the name", () => {
     const offered = record("web", {}, { role: undefined, phase: undefined, epoch: 0 });
     const there = site({ guestMirrors: [offered], guests: new Map([["web", guest()]]) });
-    const { phase, guestUid } = nextStatus(there, offered, { wish: {}, leases: undefined, vmid: 101, load: new Map() });
+    const { phase, guestUid } = nextStatus(there, offered, {
+      promotionRequest: {},
+      leases: undefined,
+      vmid: 101,
+      load: new Map(),
+    });
     assert.deepEqual([phase, guestUid], ["Following", undefined]);
     assert.equal(begin(there, promotion(), new Map(), new Set())[0]?.reason, "NameTaken");
   });
@@ -305,20 +310,20 @@ describe("a Promotion", () => {
   it("takes no half of a first copy, and falls back on the last definition that has all its volumes", () => {
     const two = { volumes: [ROOT, { ...ROOT, name: "data" }] };
     assert.match(waiting(copy(two))?.entry.message ?? "", /no complete copy of volumes \["data"\]/);
-    const given = { wish: {}, leases: undefined, vmid: 101, load: new Map() };
+    const given = { promotionRequest: {}, leases: undefined, vmid: 101, load: new Map() };
     const { copiedDefinition } = nextStatus(site({ guestMirrors: [] }), copy({}), given);
     for (const later of [
       copy(two, { copiedDefinition }),
       copy({}, { copiedDefinition, refusal: "no", peer: { epoch: 1, definition: "{" } }),
     ])
       assert.deepEqual(
-        waiting(later)?.wish?.volumes?.map(({ name }) => name),
+        waiting(later)?.promotionRequest?.volumes?.map(({ name }) => name),
         ["root"],
       );
   });
 
   it("does not act on a confirmation that is ten minutes old", () => {
-    assert.equal(waiting(copy({}), 599)?.wish?.isSeized, true);
+    assert.equal(waiting(copy({}), 599)?.promotionRequest?.isSeized, true);
     assert.equal(waiting(copy({}), 601)?.entry.reason, "Aborted");
   });
 
@@ -329,8 +334,8 @@ describe("a Promotion", () => {
       { role: "Primary", phase: "Promoting", epoch: 2, promotedDataTime: NOW, nodes: [...nodes, older] },
     );
     const there = site({ guestMirrors: [one], alive: ["n2"], isLost: (node) => node === "n1" });
-    const first = (wish: object) =>
-      nextStatus(there, one, { wish, leases: undefined, vmid: 101, load: new Map() }).nodeNames;
+    const first = (promotionRequest: object) =>
+      nextStatus(there, one, { promotionRequest, leases: undefined, vmid: 101, load: new Map() }).nodeNames;
     assert.deepEqual([first({}), first({ oldestData: Date.parse(older.dataTime) })], [["n1"], ["n2"]]);
   });
 
@@ -338,7 +343,7 @@ describe("a Promotion", () => {
     const later = { name: "n1", role: "Standby", epoch: 4, dataTime: "2026-01-01T12:00:11Z" };
     const timeOf = (handover) => {
       const one = copy({}, { role: "Standby", phase: "Released", epoch: 4, handover, dataTime: NOW, nodes: [later] });
-      const given = { wish: {}, leases: undefined, vmid: 101, load: new Map() };
+      const given = { promotionRequest: {}, leases: undefined, vmid: 101, load: new Map() };
       return nextStatus(site({ guestMirrors: [one] }), one, given).dataTime;
     };
     assert.deepEqual([timeOf(undefined), timeOf("47be0d81")], [NOW, later.dataTime]);
@@ -360,7 +365,9 @@ describe("a Promotion", () => {
     ];
     const one = copy({}, { role: "Primary", phase: "Promoting", epoch: 2, nodes: [...nodes, ...others] });
     const there = site({ guestMirrors: [one], alive: ["n2", "n3"], isLost: (node) => node === "n1" });
-    assert.deepEqual(nextStatus(there, one, { ...nothingGiven(), wish: { oldestData: 0 } }).nodeNames, ["n3"]);
+    assert.deepEqual(nextStatus(there, one, { ...nothingGiven(), promotionRequest: { oldestData: 0 } }).nodeNames, [
+      "n3",
+    ]);
   });
 
   it("refuses before it begins: no record, no copy, an invalid definition, a guest of another, the wrong peer", () => {
@@ -404,7 +411,7 @@ describe("a Promotion", () => {
         { ...there, wallMs: there.wallMs + seconds * 1000 },
         promotion({}, { startTime: NOW, guests }),
       );
-      return steps.flatMap(({ entry, wish }) => (wish?.isPrepared ? entry.name : []));
+      return steps.flatMap(({ entry, promotionRequest }) => (promotionRequest?.isPrepared ? entry.name : []));
     };
     assert.deepEqual(
       [

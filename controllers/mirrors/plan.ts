@@ -43,7 +43,7 @@ export function planSite(
   { promotions, config }: Pick<Snapshot, "promotions" | "config">,
   found: Found,
 ): Work {
-  const progress = new Map<string, { readonly wish: PromotionRequest; readonly writes: readonly Work[] }>();
+  const progress = new Map<string, { readonly promotionRequest: PromotionRequest; readonly writes: readonly Work[] }>();
   const taken = new Set<string>();
   const ofPromotions = promotions
     .filter(isOpen)
@@ -58,7 +58,7 @@ export function planSite(
           ? begin(site, promotion, found.invalid, taken).map((entry) => ({ entry }))
           : advance(site, promotion);
       const entries = steps.map(({ entry }) => entry);
-      for (const { entry, wish = {}, writes = [], jobs = [] } of steps) {
+      for (const { entry, promotionRequest = {}, writes = [], jobs = [] } of steps) {
         if (entry.phase === "Failed" || entry.phase === "Completed") continue;
         taken.add(entry.name);
         // Nothing that comes after a refused write is done.
@@ -71,7 +71,10 @@ export function planSite(
             ),
             { verb: "fail", error },
           );
-        progress.set(entry.name, { wish, writes: [...writes.map((write) => ifRefused(write, giveUp)), ...jobs] });
+        progress.set(entry.name, {
+          promotionRequest,
+          writes: [...writes.map((write) => ifRefused(write, giveUp)), ...jobs],
+        });
       }
       return showPromotion(site, promotion, entries);
     });
@@ -81,8 +84,8 @@ export function planSite(
   );
   const load = new Map([...holding].map(([node, all]) => [node, all.length]));
   const planned = (record: GuestMirror, vmid?: number) => {
-    const { wish = {}, writes = [] } = progress.get(record.metadata.name) ?? {};
-    return attempt(() => planRecord(site, record, { wish, leases: found.leases, vmid, load }, writes));
+    const { promotionRequest = {}, writes = [] } = progress.get(record.metadata.name) ?? {};
+    return attempt(() => planRecord(site, record, { promotionRequest, leases: found.leases, vmid, load }, writes));
   };
   const unnumbered = site.guestMirrors.filter((record) => lacksVmid(site, record));
   const numbered = attempt(() => {
@@ -107,7 +110,7 @@ export function planSite(
 /** @param first what its Promotion writes before the record changes */
 function planRecord(site: Site, record: GuestMirror, given: Given, first: readonly Work[]): Work {
   const { metadata, status: { peer, peerAlive: _, sent, transfer, nodes, ...was } = {} } = record;
-  if (metadata.deletionTimestamp !== undefined) return letGo(site, record);
+  if (metadata.deletionTimestamp !== undefined) return finalize(site, record);
   const guest = guestOf(site, record);
   // A guest that is about to be mirrored for the first time is not held while its node looks at its disks.
   const isHeld = was.phase !== undefined || guest?.status?.adoptedFrom !== undefined;
@@ -153,7 +156,7 @@ function planRecord(site: Site, record: GuestMirror, given: Given, first: readon
 }
 
 /** Only the guest of an undisputed primary becomes an ordinary one. Any other keeps its annotation, and does not start. No data are removed. */
-function letGo(site: Site, record: GuestMirror): Work {
+function finalize(site: Site, record: GuestMirror): Work {
   const { metadata, status } = record;
   if (metadata.finalizers?.includes(FINALIZER) !== true) return NOTHING;
   const guest = guestOf(site, record);

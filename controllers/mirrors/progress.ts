@@ -16,7 +16,7 @@ export interface Turn {
 
 export interface Progress {
   readonly entry: PromotedGuest;
-  readonly wish?: PromotionRequest;
+  readonly promotionRequest?: PromotionRequest;
   /** To be written before the record. */
   readonly writes?: readonly Write[];
   /** After `writes`. A refusal of these does not fail the promotion. */

@@ -135,16 +135,16 @@ function request({ site, promotion, record, entry, turn }: Case): Progress {
   const isDue = turn.stopsAfter === undefined && phase === "Following" && peer?.role === "Primary";
   const obstacle = found && "reason" in found ? found : isDue ? preflight(site, record, true) : undefined;
   if (obstacle !== undefined) return { entry: failed(entry, obstacle.reason, obstacle.message) };
-  const wish = { request: promotion.metadata.uid ?? "", isCatchingUp: turn.stopsAfter !== undefined };
-  if (wish.isCatchingUp && peer?.phase === "Active" && peer.caughtUp === wish.request)
+  const promotionRequest = { request: promotion.metadata.uid ?? "", isCatchingUp: turn.stopsAfter !== undefined };
+  if (promotionRequest.isCatchingUp && peer?.phase === "Active" && peer.caughtUp === promotionRequest.request)
     return {
       entry: now(entry, "Waiting", "WaitsForTurn", `it runs at the peer, and waits for ${turn.stopsAfter}`),
-      wish,
+      promotionRequest,
     };
   const says = isConnected(site, peerOf(site, record))
     ? (AT_PEER[peer?.phase ?? "Following"] ?? "the peer gives the guest up")
     : "no agent reaches the peer. If that site is off, delete this Promotion and promote unplanned";
-  return { entry: now(entry, "Waiting", "WaitsForPeer", says), wish };
+  return { entry: now(entry, "Waiting", "WaitsForPeer", says), promotionRequest };
 }
 
 const AT_PEER: Partial<Record<MirrorPhase, string>> = {
@@ -174,7 +174,7 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     const waits = `${held.name} has its newest data, and is lost. Bring it back, or accept an older copy in an unplanned Promotion`;
     return {
       entry: now(entry, "Preparing", "NodeLost", waits),
-      wish: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
+      promotionRequest: acceptedAge === undefined ? {} : { oldestData: createdMs - acceptedAge * 1000 },
     };
   }
   if (held?.role !== "Primary" || held.epoch !== epoch)
@@ -194,7 +194,7 @@ function prepare({ site, promotion, record, entry: was, turn }: Case): Progress 
     return { entry: now(entry, "Preparing", "WaitsForTurn", "guests of a lower startOrder start first") };
   return {
     entry,
-    wish: { isPrepared: true },
+    promotionRequest: { isPrepared: true },
     writes: preparation(site, record, guest, definition, promotion.metadata.uid ?? ""),
     jobs: jobWrites(site, record, guest, definition, promotion.metadata.uid ?? ""),
   };

@@ -40,7 +40,7 @@ export interface PromotionRequest {
 }
 
 export interface Given {
-  readonly wish: PromotionRequest;
+  readonly promotionRequest: PromotionRequest;
   /** Read with quorum after the record. */
   readonly leases: readonly Lease[] | undefined;
   /** For a standby that has none. */
@@ -60,12 +60,12 @@ export function awaitsRest({ status }: GuestMirror): boolean {
 }
 
 /** An answer to this was given after the last restore, boot of a host and promotion. */
-export function contactRequest(site: Site, epoch: number, wish: PromotionRequest): string {
-  return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, wish.unplanned])).slice(0, 12);
+export function contactRequest(site: Site, epoch: number, promotionRequest: PromotionRequest): string {
+  return storeMark(site.cluster) + sha256(JSON.stringify([site.boots, epoch, promotionRequest.unplanned])).slice(0, 12);
 }
 
-export function isFresh(site: Site, { status }: GuestMirror, wish: PromotionRequest): boolean {
-  return !isRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, wish);
+export function isFresh(site: Site, { status }: GuestMirror, promotionRequest: PromotionRequest): boolean {
+  return !isRestored(site) && status?.peer?.answers === contactRequest(site, status?.epoch ?? 0, promotionRequest);
 }
 
 /** Without its conditions, and without what agents write. */
@@ -84,11 +84,11 @@ export function nextStatus(site: Site, record: GuestMirror, given: Given): Guest
     epoch,
     handover,
     guestUid: guest?.metadata.uid ?? was.guestUid,
-    request: roleOf(phase) === "Standby" ? given.wish.request : undefined,
-    catchUp: (roleOf(phase) === "Standby" && given.wish.isCatchingUp) || undefined,
+    request: roleOf(phase) === "Standby" ? given.promotionRequest.request : undefined,
+    catchUp: (roleOf(phase) === "Standby" && given.promotionRequest.isCatchingUp) || undefined,
     caughtUp: phase === "Active" && isCaughtUp(record) ? was.peer?.request : undefined,
     obstacle: phase === "Active" ? whyNotStoppable(site, guest) : undefined,
-    contactRequest: contactRequest(site, epoch, given.wish),
+    contactRequest: contactRequest(site, epoch, given.promotionRequest),
     clearance: clearanceOf(site, record, standing),
     ...scheduleOf(site, record, guest, standing),
     ...placeOf(site, record, guest, standing, given),
@@ -111,12 +111,17 @@ function promotedDataTime(site: Site, record: GuestMirror, { phase, epoch, isFro
 /** No statement of a peer may use up the epochs. */
 const HIGHEST_HEARD_EPOCH = 1_000_000;
 
-function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wish, leases }: Given): Facts {
+function factsOf(
+  site: Site,
+  record: GuestMirror,
+  guest: Guest | undefined,
+  { promotionRequest, leases }: Given,
+): Facts {
   const { metadata, status = {} } = record;
   const { sent, epoch = 0, nodeNames: [node = ""] = [] } = status;
   const peer = (status.peer?.epoch ?? 0) > HIGHEST_HEARD_EPOCH ? undefined : status.peer;
   const held = heldOf(record);
-  const hasAnswered = isFresh(site, record, wish);
+  const hasAnswered = isFresh(site, record, promotionRequest);
   // The first run puts an epoch on the disks. Those of a later Guest, restored or empty, have none either.
   const isOriginal = guest !== undefined && uidsOf(guest).includes(record.spec.id);
   const isUnknownAtPeer = peer?.role === undefined && (isOriginal || (hasAnswered && !peer?.running));
@@ -128,7 +133,7 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
   const isOfAnother = guest === undefined && site.guests.has(metadata.name) && status.guestUid === undefined;
   const [endedId, endedEpoch] = guest?.metadata.annotations?.[MIRROR_ENDED_ANNOTATION]?.split("/") ?? [];
   const mayStop = isCaughtUp(record) && peer?.catchUp !== true && whyNotStoppable(site, guest) === undefined;
-  const asked = contactRequest(site, epoch, wish);
+  const asked = contactRequest(site, epoch, promotionRequest);
   const isAdopted = guest?.status?.adoptedFrom !== undefined && epoch === 0;
   return {
     peer,
@@ -155,9 +160,9 @@ function factsOf(site: Site, record: GuestMirror, guest: Guest | undefined, { wi
     handover: mayStop ? sha256(JSON.stringify([storeMark(site.cluster), sent])).slice(0, 16) : undefined,
     isWithoutPeer:
       guest !== undefined && !isRestored(site) && metadata.annotations?.[WITHOUT_PEER_ANNOTATION] === asked,
-    isSeized: wish.isSeized === true,
-    isPeerUp: wish.isPeerUp === true,
-    isPrepared: wish.isPrepared === true,
+    isSeized: promotionRequest.isSeized === true,
+    isPeerUp: promotionRequest.isPeerUp === true,
+    isPrepared: promotionRequest.isPrepared === true,
   };
 }
 
@@ -245,7 +250,7 @@ function scheduleOf(site: Site, record: GuestMirror, guest: Guest | undefined, s
 function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, standing: Standing, given: Given) {
   const { phase, handover } = standing;
   const { vmid: had, nodeNames, nodes = [], sent, dataTime, promotedDataTime: takenTime } = record.status ?? {};
-  const { wish, load } = given;
+  const { promotionRequest, load } = given;
   const vmid = guest?.status?.vmid ?? had ?? given.vmid;
   if (phase === "Following" || phase === "Released") {
     const verdict = accept(site, record);
@@ -255,14 +260,14 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
     const needed = "volumes" in verdict ? verdict.volumes : nodeNames && [];
     return {
       vmid,
-      nodeNames: needed && holders(site, record, needed, wish.unplanned !== undefined, load),
+      nodeNames: needed && holders(site, record, needed, promotionRequest.unplanned !== undefined, load),
       dataTime: (isGivenBack ? dataTime : undefined) ?? times.at(-1),
       ...(vmid === undefined && "volumes" in verdict ? {} : verdict),
     };
   }
-  const volumes = (phase === "Promoting" ? wish.volumes : undefined) ?? record.status?.volumes;
+  const volumes = (phase === "Promoting" ? promotionRequest.volumes : undefined) ?? record.status?.volumes;
   if (phase === "Promoting" && site.isLost(nodeNames?.[0] ?? "")) {
-    const oldest = wish.oldestData ?? Date.parse(takenTime ?? "");
+    const oldest = promotionRequest.oldestData ?? Date.parse(takenTime ?? "");
     const [other] = nodes
       .filter(({ name, dataTime = "" }) => site.alive.includes(name) && Date.parse(dataTime) >= oldest)
       .sort((a, b) => Date.parse(b.dataTime ?? "") - Date.parse(a.dataTime ?? ""));
@@ -271,7 +276,12 @@ function placeOf(site: Site, record: GuestMirror, guest: Guest | undefined, stan
   // The final sync may have arrived since the last reconcile. A give-back names this time.
   if (standing.isFromCopy) return { vmid, nodeNames, volumes, dataTime: heldOf(record)?.dataTime ?? dataTime };
   // The Guest of an earlier stay gets its new volumes only with this step.
-  if (guest?.status?.nodeName === undefined || phase === "Promoting" || phase === "Releasing" || wish.isPrepared)
+  if (
+    guest?.status?.nodeName === undefined ||
+    phase === "Promoting" ||
+    phase === "Releasing" ||
+    promotionRequest.isPrepared
+  )
     return { vmid, nodeNames, volumes, dataTime };
   const { nodeName, lastNodeName = nodeName } = guest.status;
   const sentTime = sent?.dataTime !== undefined && sent.epoch === record.status?.epoch ? sent.dataTime : dataTime;

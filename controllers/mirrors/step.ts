@@ -106,7 +106,7 @@ function seize(now: Standing, facts: Facts): Change {
   const { phase, epoch } = now;
   const { isSeized, peer } = facts;
   if (!isSeized || phase === "Demoting" || phase === "Releasing") return undefined;
-  const confirmed = isOnWord(facts) && { isConfirmed: true as const };
+  const confirmed = isOnConfirmation(facts) && { isConfirmed: true as const };
   if (isTie(now, peer)) return { epoch: epoch + 1, ...confirmed };
   // A higher epoch would hide a promotion at the peer.
   if (roleOf(phase) === "Primary") return undefined;
@@ -120,14 +120,14 @@ function seize(now: Standing, facts: Facts): Change {
 }
 
 /** A peer that answers is not off, whatever a person has confirmed. It is waited for until it has given way. */
-function isOnWord({ isSeized, isPeerUp }: Facts): boolean {
+function isOnConfirmation({ isSeized, isPeerUp }: Facts): boolean {
   return isSeized && !isPeerUp;
 }
 
 function isConfirmed(now: Standing, facts: Facts): boolean {
   const { peer, isFresh, isWithoutPeer, sent, volumes } = facts;
   if (roleOf(now.phase) !== "Primary" || isTie(now, peer)) return false;
-  if (isWithoutPeer || isOnWord(facts)) return true;
+  if (isWithoutPeer || isOnConfirmation(facts)) return true;
   // A peer that does not know the guest, and never got it, cannot run it. Only the disks remember a run of a lost record.
   const wasSent = now.epoch > 1 || sent !== undefined || volumes.some(({ epoch = 0 }) => epoch > 0);
   const hasNothing = peer?.role === undefined && peer?.running !== true && !wasSent;

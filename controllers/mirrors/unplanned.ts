@@ -25,8 +25,8 @@ export function seize(asked: Case): Progress {
   if (role === "Standby" && epoch > (entry.fromEpoch ?? 0))
     return { entry: failed(entry, "PeerIsUp", "the peer was promoted meanwhile; promote as planned") };
   const isPeerUp = entry.reason === PEER_ANSWERS;
-  const wish = { unplanned: metadata.uid ?? "", isPeerUp };
-  const hasAnswered = isFresh(site, record, wish);
+  const promotionRequest = { unplanned: metadata.uid ?? "", isPeerUp };
+  const hasAnswered = isFresh(site, record, promotionRequest);
   if (hasAnswered && role === "Standby" && peer?.role !== "Standby" && peer?.running === true) {
     const remedy = peer.role
       ? "promote as planned, which loses nothing"
@@ -37,34 +37,38 @@ export function seize(asked: Case): Progress {
   if (hasAnswered && peer?.role !== undefined && !isPeerUp)
     return {
       entry: now(entry, "Waiting", PEER_ANSWERS, "the peer answers, so the guest starts only when it has given way"),
-      wish,
+      promotionRequest,
     };
-  const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, wish, waitedMs);
-  if (doubt !== undefined) return { entry: doubt, wish };
-  if (role === "Primary") return { entry, wish: { ...wish, isSeized: true } };
+  const doubt = hasAnswered || isPeerUp ? undefined : unconfirmed(asked, promotionRequest, waitedMs);
+  if (doubt !== undefined) return { entry: doubt, promotionRequest };
+  if (role === "Primary") return { entry, promotionRequest: { ...promotionRequest, isSeized: true } };
   const { name = "", dataTime } = heldOf(record) ?? {};
   // Once the record has heard the wish, it names the node with the newest copy that is online.
   const isOutdone = record.status?.nodes?.some((node) => (node.dataTime ?? "") > (dataTime ?? ""));
-  if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, wish)) return { entry, wish };
+  if (isOutdone && record.status?.contactRequest !== contactRequest(site, epoch, promotionRequest))
+    return { entry, promotionRequest };
   const definition = definitionOrWhy(site, record);
   if ("reason" in definition) return { entry: failed(entry, definition.reason, definition.message) };
   if (dataTime === undefined || !site.alive.includes(name))
-    return { entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"), wish };
+    return {
+      entry: isPeerUp ? entry : now(entry, "Waiting", "NoCopy", "no node with a copy of it is online"),
+      promotionRequest,
+    };
   // The age that the person saw.
   const askedMs = Date.parse(metadata.creationTimestamp ?? "");
   const old = tooOld(dataTime, spec.acceptDataAgeSeconds ?? 0, askedMs, site.wallMs);
   if (old !== undefined) return { entry: failed(entry, old.reason, old.message) };
-  return { entry, wish: { ...wish, isSeized: true, volumes: definition.volumes } };
+  return { entry, promotionRequest: { ...promotionRequest, isSeized: true, volumes: definition.volumes } };
 }
 
 /** Without a statement, the peer counts as off only if it has not answered at all, and no connection with it is left. */
 function unconfirmed(
   { site, record, entry }: Case,
-  wish: PromotionRequest,
+  promotionRequest: PromotionRequest,
   waitedMs: number,
 ): PromotedGuest | undefined {
   const { epoch = 0, peerAlive } = record.status ?? {};
-  const isAlive = entry.reason === "PeerAlive" || peerAlive === contactRequest(site, epoch, wish);
+  const isAlive = entry.reason === "PeerAlive" || peerAlive === contactRequest(site, epoch, promotionRequest);
   const alive = `agents of the peer answer, so its hosts are on, and the guest may run there. ClusterPeer "${record.spec.peerName}" shows why they report nothing`;
   if (isAlive)
     return waitedMs < ANSWER_MS

@@ -77,8 +77,8 @@ export function notificationsController(parts: Parts): Controller<State, Facts> 
       if (cluster === undefined) return { work: NOTHING };
       if (cluster.spec.notifications === undefined) return { work: statusWrite(cluster, undefined, now.wallMs) };
       if (next === undefined) return { needs: ["next"] };
-      const lookAgainMs = next.sending.length > 0 ? COLLECT_MS : POLL_MS;
-      return { work: statusWrite(cluster, next, now.wallMs), memory: next, lookAgainMs };
+      const requeueAfterMs = next.sending.length > 0 ? COLLECT_MS : POLL_MS;
+      return { work: statusWrite(cluster, next, now.wallMs), memory: next, requeueAfterMs };
     },
   };
 }

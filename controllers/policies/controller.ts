@@ -25,14 +25,14 @@ export function policyController(): Controller<never, Record<never, never>> {
       configMaps: true,
       inventories: (inventory) => String(inventory?.status !== undefined),
       groups: (group) => group?.metadata.name ?? "",
-      clusters: (cluster) => wordOf(cluster, cluster && [isAdopted(cluster), cluster.spec.storages]),
-      nodes: (node) => wordOf(node, [node?.spec.detach, findCondition(node, "AgentReady")?.status]),
-      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest && placedVolumes(guest)]),
+      clusters: (cluster) => fingerprintOf(cluster, cluster && [isAdopted(cluster), cluster.spec.storages]),
+      nodes: (node) => fingerprintOf(node, [node?.spec.detach, findCondition(node, "AgentReady")?.status]),
+      guests: (guest) => fingerprintOf(guest, [guest?.status?.nodeName, guest && placedVolumes(guest)]),
       resources: (resource) =>
-        wordOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),
+        fingerprintOf(resource, [resource?.spec, resource?.status?.state, findCondition(resource, "Ready")?.status]),
       jobs: (job) => {
         const { sourceNodeName, targetNodeName, copies = [] } = job?.status ?? {};
-        return wordOf(job, [job?.spec, sourceNodeName, targetNodeName, copies.map(({ nodeName }) => nodeName)]);
+        return fingerprintOf(job, [job?.spec, sourceNodeName, targetNodeName, copies.map(({ nodeName }) => nodeName)]);
       },
     },
     gather: {},
@@ -40,7 +40,7 @@ export function policyController(): Controller<never, Record<never, never>> {
   };
 }
 
-function wordOf(object: KubeObject | undefined, rest: unknown): string {
+function fingerprintOf(object: KubeObject | undefined, rest: unknown): string {
   if (object === undefined) return "";
   const { uid, labels, annotations, ownerReferences, deletionTimestamp } = object.metadata;
   return JSON.stringify([uid, labels, annotations, ownerReferences, deletionTimestamp, rest]);
@@ -63,6 +63,6 @@ export function planPolicies(
       ),
     };
   }
-  const { work, lookAgainMs } = planReplication(snapshot, cluster, wallMs);
-  return { work: apart(work, planHa(snapshot, wallMs)), lookAgainMs };
+  const { work, requeueAfterMs } = planReplication(snapshot, cluster, wallMs);
+  return { work: apart(work, planHa(snapshot, wallMs)), requeueAfterMs };
 }

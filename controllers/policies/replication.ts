@@ -17,7 +17,7 @@ const TIMES_MS = 60_000;
 
 export interface ReplicationPlan {
   readonly work: Work;
-  readonly lookAgainMs?: number;
+  readonly requeueAfterMs?: number;
 }
 
 /** @param wallMs milliseconds since the epoch */
@@ -50,7 +50,7 @@ export function planReplication(snapshot: Snapshot, cluster: Cluster, wallMs: nu
   const hasTimes = unselected.length > 0 || policies.some(({ spec }) => spec.maxDataAgeSeconds !== undefined);
   return {
     work: apart(...plans.flatMap(({ plan }) => plan.work), ...unselected.map(({ work }) => work), ...said),
-    ...(isReplacing ? { lookAgainMs: REPLACING_MS } : hasTimes ? { lookAgainMs: TIMES_MS } : {}),
+    ...(isReplacing ? { requeueAfterMs: REPLACING_MS } : hasTimes ? { requeueAfterMs: TIMES_MS } : {}),
   };
 }
 

@@ -26,7 +26,7 @@ import {
 import { type Keys, readKeys, writeKeys } from "../keys/index.ts";
 import { type Controller, inOrder, NOTHING, type Plan, type Snapshot, type Work } from "../runtime/index.ts";
 import { pkcs12 } from "./pkcs12.ts";
-import { type Qnetd, QnetdSight } from "./qnetd.ts";
+import { type Qnetd, QnetdObserver } from "./qnetd.ts";
 
 export interface QDeviceOptions {
   readonly client: Pick<KubeApi, "get">;
@@ -47,7 +47,7 @@ export interface QDeviceFacts {
   readonly place: Qnetd;
 }
 
-const LOOK_AGAIN_MS = 5_000;
+const REQUEUE_MS = 5_000;
 
 /** Names that corosync-qdevice looks for. */
 const [SERVER_NAME, SERVER_NICKNAME, CLIENT_NICKNAME] = ["Qnetd Server", "QNetd Cert", "Cluster Cert"];
@@ -61,7 +61,7 @@ export function qdeviceController({
   releaseNamespace,
 }: QDeviceOptions): Controller<never, QDeviceFacts> {
   const secret = (name: string) => () => readKeys(client, { namespace: releaseNamespace, name });
-  const qnetd = new QnetdSight(client, releaseNamespace, clock);
+  const qnetd = new QnetdObserver(client, releaseNamespace, clock);
   return {
     name: "qdevice",
     reads: {
@@ -81,11 +81,11 @@ export function qdeviceController({
         if (cluster === undefined) throw new TypeError("no cluster to make a certificate for");
         return identity(authorityIn(facts.authorities), wallMs, corosyncName(cluster), CLIENT_NICKNAME, CLIENT_AUTH);
       },
-      place: () => qnetd.look(),
+      place: () => qnetd.observe(),
     },
     plan: (snapshot, _, __, facts) => {
       const certificates = planCertificates(snapshot, facts, releaseNamespace);
-      if ("needs" in certificates || certificates.lookAgainMs !== undefined) return certificates;
+      if ("needs" in certificates || certificates.requeueAfterMs !== undefined) return certificates;
       const placement = planPlacement(snapshot, facts);
       if ("needs" in placement) return placement;
       return { ...placement, work: inOrder(certificates.work, placement.work) };
@@ -109,7 +109,7 @@ export function planCertificates(
     const { cert, key } = facts.newAuthority;
     const data = { [CERT]: base64(cert), [KEY]: base64(key) };
     const where = { namespace: releaseNamespace, name: AUTHORITIES };
-    return { work: writeKeys(where, authorities, data, MANAGERS.certificates), lookAgainMs: 0 };
+    return { work: writeKeys(where, authorities, data, MANAGERS.certificates), requeueAfterMs: 0 };
   }
   const server = isRelease ? serverWork(authority, facts, releaseNamespace) : { work: NOTHING };
   if ("needs" in server) return server;
@@ -126,7 +126,7 @@ export function planPlacement(
   if (!waits) return { work: NOTHING };
   if (place === undefined) return { needs: ["place"] };
   const isOnHost = nodes.some(({ metadata }) => metadata.name === place.nodeName);
-  return { work: (isOnHost && place.restart) || NOTHING, lookAgainMs: LOOK_AGAIN_MS };
+  return { work: (isOnHost && place.restart) || NOTHING, requeueAfterMs: REQUEUE_MS };
 }
 
 type Issue = { readonly work: Work } | { readonly needs: readonly (keyof QDeviceFacts)[] };

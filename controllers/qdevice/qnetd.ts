@@ -21,7 +21,7 @@ export interface Qnetd {
   readonly restart?: Write;
 }
 
-export class QnetdSight {
+export class QnetdObserver {
   readonly #client: Pick<KubeApi, "get">;
   readonly #namespace: string;
   readonly #clock: Clock;
@@ -34,7 +34,7 @@ export class QnetdSight {
     this.#clock = clock;
   }
 
-  async look(): Promise<Qnetd> {
+  async observe(): Promise<Qnetd> {
     const now = this.#clock.elapsedMs();
     if (this.#known === undefined || this.#known.untilMs <= now) {
       const namespace = this.#namespace;

@@ -27,7 +27,7 @@ import {
   tell,
   type Work,
 } from "../runtime/index.ts";
-import { AHEAD_LOOK_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
+import { AHEAD_REQUEUE_MS, awaitsSibling, decideJob, JOB_CONDITIONS, JOB_STATUS_KEYS, type JobsView } from "./jobs.ts";
 import { ALONE_AFTER_MS, copiesUnwanted, decideRelease, FINALIZER, keptBecause, type Surroundings } from "./removal.ts";
 
 export interface ReplicationFacts {
@@ -42,13 +42,14 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
     // Agents write the status of nodes, guests and jobs often. Only what plans depend on counts.
     reads: {
       configMaps: true,
-      clusters: (cluster) => wordOf(cluster, cluster?.spec.storages),
-      nodes: (node) => wordOf(node, [node?.status?.nodeId, findCondition(node, "AgentReady")?.status]),
-      guests: (guest) => wordOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest)]),
+      clusters: (cluster) => fingerprintOf(cluster, cluster?.spec.storages),
+      nodes: (node) => fingerprintOf(node, [node?.status?.nodeId, findCondition(node, "AgentReady")?.status]),
+      guests: (guest) =>
+        fingerprintOf(guest, [guest?.status?.nodeName, guest?.status?.vmid, guest && volumesOf(guest)]),
       inventories: (inventory) => [...new Set(inventory?.status?.disks?.map(({ vmid }) => vmid))].join(),
       jobs: (job) => {
         const { progress: _progress, log: _log, copies: _copies, snapshot: _snapshot, ...status } = job?.status ?? {};
-        return wordOf(job, [job?.metadata.finalizers, job?.spec, status]);
+        return fingerprintOf(job, [job?.metadata.finalizers, job?.spec, status]);
       },
     },
     gather: {
@@ -58,7 +59,7 @@ export function replicationController(client: Pick<KubeApi, "get">): Controller<
   };
 }
 
-function wordOf(object: KubeObject | undefined, rest: unknown): string {
+function fingerprintOf(object: KubeObject | undefined, rest: unknown): string {
   if (object === undefined) return "";
   const { uid, deletionTimestamp } = object.metadata;
   return JSON.stringify([uid, deletionTimestamp, rest]);
@@ -75,18 +76,18 @@ export function planReplication(
   const view: JobsView = { cluster, nodes, guests, jobs, inventories, wallMs };
   if (facts.surroundings === undefined && jobs.some((job) => mayBeAlone(job, view))) return { needs: ["surroundings"] };
 
-  const lookAgain = jobs.some(({ status }) => isInFuture(status?.lastAttemptTime, wallMs)) ? [AHEAD_LOOK_MS] : [];
+  const requeueAfter = jobs.some(({ status }) => isInFuture(status?.lastAttemptTime, wallMs)) ? [AHEAD_REQUEUE_MS] : [];
   const brought = jobs.map((job) =>
     attempt(() => {
-      const { work, lookAgainMs } = bring(job, view, facts.surroundings?.get(job.metadata.name));
-      if (lookAgainMs !== undefined) lookAgain.push(lookAgainMs);
+      const { work, requeueAfterMs } = bring(job, view, facts.surroundings?.get(job.metadata.name));
+      if (requeueAfterMs !== undefined) requeueAfter.push(requeueAfterMs);
       return work;
     }),
   );
   // A failed write of one job must not stop the others.
   return {
     work: apart(...brought),
-    lookAgainMs: lookAgain.length > 0 ? Math.min(...lookAgain) : undefined,
+    requeueAfterMs: requeueAfter.length > 0 ? Math.min(...requeueAfter) : undefined,
   };
 }
 
@@ -99,7 +100,7 @@ function bring(
   job: ReplicationJob,
   view: JobsView,
   read: Surroundings | undefined,
-): { readonly work: Work; readonly lookAgainMs?: number } {
+): { readonly work: Work; readonly requeueAfterMs?: number } {
   const { name, namespace, deletionTimestamp, finalizers } = job.metadata;
   if (deletionTimestamp === undefined) return { work: statusWork(job, view) };
   if (!finalizers?.includes(FINALIZER)) return { work: statusWork(job, view) };
@@ -108,7 +109,7 @@ function bring(
   const isUnwanted = copiesUnwanted(job) || (around.namespace !== undefined && kept === undefined);
   const status = statusWork(job, view, isUnwanted);
   const verdict = decideRelease(job, view.nodes, view.wallMs, kept);
-  if (!verdict.release) return { work: status, lookAgainMs: verdict.lookAgainMs };
+  if (!verdict.release) return { work: status, requeueAfterMs: verdict.requeueAfterMs };
   const released = change(job, { finalizers: finalizers.filter((one) => one !== FINALIZER) });
   if (verdict.left === undefined) return { work: inOrder(status, released) };
   const note = `copies of Guest "${job.spec.guestName}" stay on ${job.status?.targetNodeName ?? job.spec.targetNodeName}: ${verdict.left}`;

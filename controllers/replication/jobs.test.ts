@@ -308,10 +308,10 @@ describe("a deleted job", () => {
     });
   });
   test("waits for the agent that removes them", () => {
-    assert.deepEqual(decideRelease(deleted(ran), nodes, wallMs, undefined), { release: false, lookAgainMs: 5_000 });
+    assert.deepEqual(decideRelease(deleted(ran), nodes, wallMs, undefined), { release: false, requeueAfterMs: 5_000 });
     assert.deepEqual(decideRelease(deleted(ran), nodes, wallMs + 5_000, undefined), {
       release: false,
-      lookAgainMs: 30_000,
+      requeueAfterMs: 30_000,
     });
     assert.equal(
       decideRelease(deleted({ ...ran, ...answer("False") }), nodes, wallMs + 3_600_000, undefined).release,

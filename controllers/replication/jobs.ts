@@ -239,7 +239,7 @@ interface Sound {
 }
 
 /** A job whose last try is in the future is planned anew so often. That try counts as this long ago, so that the agent sees each time that is due. */
-export const AHEAD_LOOK_MS = 20_000;
+export const AHEAD_REQUEUE_MS = 20_000;
 
 /** The planner's answer for a valid job. */
 function scheduled(
@@ -260,7 +260,7 @@ function scheduled(
       intervalSeconds: spec.intervalSeconds,
       suspended: spec.suspend,
       removing: false,
-      lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_LOOK_MS) / 1000) : seconds(status?.lastAttemptTime),
+      lastAttemptTime: isAhead ? Math.floor((view.wallMs - AHEAD_REQUEUE_MS) / 1000) : seconds(status?.lastAttemptTime),
       failCount,
       failure: status?.lastRun?.reason,
       targetSince: seconds(agentReady(view, target)?.lastTransitionTime),

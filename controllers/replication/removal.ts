@@ -23,7 +23,7 @@ export const ALONE_AFTER_MS = 5_000;
 export const REMOVAL_PATIENCE_MS = 30_000;
 
 export type Release =
-  | { readonly release: false; readonly lookAgainMs: number }
+  | { readonly release: false; readonly requeueAfterMs: number }
   /** `left`: copies stay on the target, and why. */
   | { readonly release: true; readonly left?: string };
 
@@ -70,11 +70,11 @@ export function decideRelease(
   if (!exists(target)) return { release: true, left: `${target} is no node of the cluster any more` };
   if (!exists(status.sourceNodeName))
     return { release: true, left: `${status.sourceNodeName ?? "the source"} is no node of the cluster any more` };
-  if (answer !== undefined) return { release: false, lookAgainMs: REMOVAL_PATIENCE_MS };
+  if (answer !== undefined) return { release: false, requeueAfterMs: REMOVAL_PATIENCE_MS };
   const deletedMs = Date.parse(metadata.deletionTimestamp ?? "");
   if (!copiesUnwanted(job) && wallMs < deletedMs + ALONE_AFTER_MS)
-    return { release: false, lookAgainMs: deletedMs + ALONE_AFTER_MS - wallMs };
+    return { release: false, requeueAfterMs: deletedMs + ALONE_AFTER_MS - wallMs };
   const leftMs = deletedMs + ALONE_AFTER_MS + REMOVAL_PATIENCE_MS - wallMs;
-  if (leftMs > 0) return { release: false, lookAgainMs: leftMs };
+  if (leftMs > 0) return { release: false, requeueAfterMs: leftMs };
   return { release: true, left: `the agent of ${status.sourceNodeName} did not remove them` };
 }

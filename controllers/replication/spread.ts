@@ -22,8 +22,8 @@ export interface SpreadJob {
  */
 export function delayOf({ name, schedule, timeZone }: SpreadJob, runAt: number): number {
   const next = nextRun(schedule, runAt, timeZone) ?? Number.POSITIVE_INFINITY;
-  const room = Math.min(LONGEST_SECONDS, (next - runAt) / 2);
-  return Math.floor(shareOf(name) * room);
+  const window = Math.min(LONGEST_SECONDS, (next - runAt) / 2);
+  return Math.floor(shareOf(name) * window);
 }
 
 /** From 0 to below 1, evenly over all names. */

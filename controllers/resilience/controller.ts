@@ -35,7 +35,7 @@ function planResilience(snapshot: Snapshot, last: Memory | undefined, now: Momen
   if (cluster === undefined || !isAdopted(cluster) || cluster.status?.quorum?.quorate !== true)
     return { work: NOTHING };
   const waitMs = (last ?? -Infinity) + AT_MOST_EVERY_MS - now.elapsedMs;
-  if (last !== undefined && waitMs > 0) return { work: NOTHING, memory: last, lookAgainMs: waitMs };
+  if (last !== undefined && waitMs > 0) return { work: NOTHING, memory: last, requeueAfterMs: waitMs };
   const finding = toleranceOf({ ...snapshot, cluster }, now.wallMs);
   const before = findCondition(cluster, TYPE);
   const conditions = conditionsOf([finding], before && [before], cluster.metadata.generation, rfc3339(now.wallMs));

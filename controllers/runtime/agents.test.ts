@@ -41,7 +41,7 @@ class Seen {
   }
 
   get state(): string {
-    return this.ages.read("lab", "n1").sight.state;
+    return this.ages.read("lab", "n1").liveness.state;
   }
 }
 
@@ -50,7 +50,7 @@ describe("an agent", () => {
     const seen = new Seen();
     await seen.pass(60_000);
     assert.deepEqual(seen.ages.read("lab", "n1"), {
-      sight: { state: "Alive" },
+      liveness: { state: "Alive" },
       fenced: false,
       membership: JSON.parse(report),
     });
@@ -66,7 +66,7 @@ describe("an agent", () => {
     await seen.pass(AGENT_LOST_MS - 1000, { renewed: false });
     assert.equal(seen.state, "Alive");
     await seen.pass(1000, { renewed: false });
-    assert.deepEqual(seen.ages.read("lab", "n1"), { sight: { state: "Silent", forSeconds: 10 }, fenced: false });
+    assert.deepEqual(seen.ages.read("lab", "n1"), { liveness: { state: "Silent", forSeconds: 10 }, fenced: false });
   });
   test("is not lost because the API server was away: it has its full time again afterwards", async () => {
     const seen = new Seen();
@@ -85,7 +85,7 @@ describe("an agent", () => {
   test("whose lease the CRM took is fenced, and its report does not count", () => {
     const seen = new Seen();
     seen.held = lease("quorate-crm");
-    assert.deepEqual(seen.ages.read("lab", "n1"), { sight: { state: "Fenced" }, fenced: true });
+    assert.deepEqual(seen.ages.read("lab", "n1"), { liveness: { state: "Fenced" }, fenced: true });
   });
   test("is not back because the CRM gave its lease back: only its own next word says so", async () => {
     const seen = new Seen();
@@ -99,9 +99,9 @@ describe("an agent", () => {
     assert.equal(seen.state, "Fenced");
     await seen.pass(3_000, { renewed: false });
     write("", "2");
-    assert.deepEqual(seen.ages.read("lab", "n1"), { sight: { state: "Silent", forSeconds: 0 }, fenced: false });
+    assert.deepEqual(seen.ages.read("lab", "n1"), { liveness: { state: "Silent", forSeconds: 0 }, fenced: false });
     await seen.pass(12_000, { renewed: false });
-    assert.deepEqual(seen.ages.read("lab", "n1").sight, { state: "Silent", forSeconds: 10 });
+    assert.deepEqual(seen.ages.read("lab", "n1").liveness, { state: "Silent", forSeconds: 10 });
     write("", "3");
     assert.equal(seen.state, "Alive");
     await seen.pass(2_000, { renewed: false });

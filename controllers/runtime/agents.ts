@@ -18,14 +18,14 @@ export const AGENT_LOST_MS = 10_000;
 const STREAM_TRUSTED_MS = 8_000;
 
 /** What the Lease of a node says of its agent. */
-export type AgentSight =
+export type AgentLiveness =
   | { readonly state: "Alive" }
   | { readonly state: "NeverSeen" }
   | { readonly state: "Silent"; readonly forSeconds: number }
   | { readonly state: "Fenced" };
 
 export interface AgentReport {
-  readonly sight: AgentSight;
+  readonly liveness: AgentLiveness;
   /** The CRM holds the Lease: the node was fenced. */
   readonly fenced: boolean;
   /** The membership report of a live agent that may speak for its node. */
@@ -72,8 +72,8 @@ export class LeaseAges {
     const key = `${namespace}/${nodeLeaseName(node)}`;
     const lease = this.#cache.get(key);
     const changedAtMs = this.#cache.changedAtMs(key);
-    if (lease === undefined || changedAtMs === undefined) return { sight: { state: "NeverSeen" }, fenced: false };
-    if (leaseHolder(lease) === CRM_HOLDER) return { sight: { state: "Fenced" }, fenced: true };
+    if (lease === undefined || changedAtMs === undefined) return { liveness: { state: "NeverSeen" }, fenced: false };
+    if (leaseHolder(lease) === CRM_HOLDER) return { liveness: { state: "Fenced" }, fenced: true };
     const taken = this.#taken.get(key);
     const givenBack = taken?.givenBack === revision(lease);
     const silentMs =
@@ -81,10 +81,10 @@ export class LeaseAges {
     if (givenBack || silentMs >= this.#lostMs) {
       // Rounded to ten seconds, so that the message is not written anew at every look.
       const forSeconds = Math.floor(silentMs / 10_000) * 10;
-      return { sight: { state: "Silent", forSeconds: Math.min(forSeconds, 60) }, fenced: false };
+      return { liveness: { state: "Silent", forSeconds: Math.min(forSeconds, 60) }, fenced: false };
     }
     const membership = parseNodeMembership(lease.metadata.annotations?.[MEMBERSHIP_ANNOTATION]);
-    return { sight: { state: "Alive" }, fenced: false, ...(membership === undefined ? {} : { membership }) };
+    return { liveness: { state: "Alive" }, fenced: false, ...(membership === undefined ? {} : { membership }) };
   }
 }
 

@@ -104,7 +104,7 @@ describe("a controller", () => {
       gather: {},
       plan: () => {
         plans += 1;
-        return { work: NOTHING, lookAgainMs: plans === 2 ? 5_000 : undefined };
+        return { work: NOTHING, requeueAfterMs: plans === 2 ? 5_000 : undefined };
       },
     };
     await run(choosy, async ({ clock, api }) => {
@@ -140,7 +140,7 @@ describe("a controller", () => {
             inOrder(set("a", { one: "1" }), told("One"), refused, set("a", { two: "2" }), told("Two")),
             inOrder(set("a", { three: "3" }), told("Three")),
           ),
-          lookAgainMs: 10,
+          requeueAfterMs: 10,
         };
       },
     };

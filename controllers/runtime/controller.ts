@@ -59,7 +59,7 @@ export type Plan<Memory, Facts extends object> =
       /** Kept even if the work fails. Absent: the namespace is forgotten. */
       readonly memory?: Memory;
       /** Absent: when something changes. */
-      readonly lookAgainMs?: number | undefined;
+      readonly requeueAfterMs?: number | undefined;
     };
 
 export interface ControllerParts extends WorkParts {
@@ -134,10 +134,10 @@ class Runner<Memory, Facts extends object> {
 
   #changed<Name extends Kind>(kind: Name, key: string): void {
     const { namespace = key } = parseKey(key);
-    const wordOf = this.#controller.reads[kind];
-    if (typeof wordOf === "function") {
+    const fingerprintOf = this.#controller.reads[kind];
+    if (typeof fingerprintOf === "function") {
       const object = this.#caches[kind].get(key) as ObjectOf<Name> | undefined;
-      const word = wordOf(object, () => this.#snapshot(namespace));
+      const word = fingerprintOf(object, () => this.#snapshot(namespace));
       const id = `${kind} ${key}`;
       if ((this.#words.get(id) ?? "") === word) return;
       if (word === "") this.#words.delete(id);
@@ -168,7 +168,7 @@ class Runner<Memory, Facts extends object> {
       this.#count(namespace);
       throw error;
     }
-    return plan.lookAgainMs === undefined ? undefined : { requeueAfterMs: plan.lookAgainMs };
+    return plan.requeueAfterMs === undefined ? undefined : { requeueAfterMs: plan.requeueAfterMs };
   }
 
   async #plan(snapshot: Snapshot, now: Moment) {

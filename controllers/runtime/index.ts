@@ -1,5 +1,5 @@
 /** What all controllers of the process share. The only way in. */
-export { type AgentReport, type AgentSight, leaseContent } from "./agents.ts";
+export { type AgentLiveness, type AgentReport, leaseContent } from "./agents.ts";
 export { ClusterCaches } from "./caches.ts";
 export {
   type Controller,

@@ -96,7 +96,7 @@ export function planSnapshots(snapshot: Snapshot, wallMs: number, { staying }: P
   return {
     work: apart(...brought, ...planned.map(({ work }) => work)),
     // The time of day may be set meanwhile.
-    lookAgainMs: times.length === 0 ? undefined : Math.min(600_000, ...times.map((at) => at - wallMs)),
+    requeueAfterMs: times.length === 0 ? undefined : Math.min(600_000, ...times.map((at) => at - wallMs)),
   };
 }
 

@@ -25,11 +25,11 @@ export function isAdopted({ status }: Cluster): boolean {
  */
 export function decidedOf({
   metadata: { uid, annotations },
-}: Pick<Guest | ClusterNode, "metadata">): "Adopt" | "BeginAnew" | undefined {
+}: Pick<Guest | ClusterNode, "metadata">): "Adopt" | "StartAsNew" | undefined {
   const said = annotations?.[ADOPT_ANNOTATION];
   if (uid === undefined || said === undefined) return undefined;
   if (said === uid || said.startsWith(adoptOn(uid, ""))) return "Adopt";
-  return said === beginAnew(uid) ? "BeginAnew" : undefined;
+  return said === startAsNew(uid) ? "StartAsNew" : undefined;
 }
 
 /** The value of the annotation for a Guest that continues with the data on this node. */
@@ -51,6 +51,6 @@ export function exportedUidOf({ metadata }: Pick<Guest, "metadata">): string | u
 }
 
 /** The value of the annotation for a Guest that shall not have the disks of an earlier one, or a host that leaves the cluster of others. */
-export function beginAnew(uid: string): string {
+export function startAsNew(uid: string): string {
   return `new/${uid}`;
 }

@@ -22,7 +22,7 @@ export const VERIFICATION_ANNOTATION = "quorate.dev/verification";
 /** The uid by which backups know a Cluster or Guest. It survives a recovery from an export. */
 export function stableUid({ metadata }: Pick<Guest, "metadata">): string {
   // The backups of empty disks must not expire those of the lost ones.
-  if (decidedOf({ metadata }) === "BeginAnew") return metadata.uid ?? "";
+  if (decidedOf({ metadata }) === "StartAsNew") return metadata.uid ?? "";
   const original = metadata.annotations?.[ORIGINAL_UID_ANNOTATION] ?? "";
   // It becomes a tag of restic, and a field of a status.
   return /^[-0-9A-Za-z]{1,64}$/.test(original) ? original : (metadata.uid ?? "");

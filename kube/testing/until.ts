@@ -4,19 +4,19 @@ import { systemClock } from "../../lib/clock.ts";
 const POLL_MS = 50;
 
 /**
- * Waits until `look` returns something other than undefined and false. Fails with `what` when the time is over.
+ * Waits until `poll` returns something other than undefined and false. Fails with `what` when the time is over.
  * @param look if it throws, the answer counts as "not yet"; the last error is part of the failure
  */
 export async function until<T>(
   what: string,
-  look: () => Promise<T | undefined | false> | T | undefined | false,
+  poll: () => Promise<T | undefined | false> | T | undefined | false,
   seconds = 60,
 ): Promise<T> {
   const endMs = systemClock.elapsedMs() + seconds * 1000;
   for (;;) {
     let last = "";
     try {
-      const answer = await look();
+      const answer = await poll();
       if (answer !== undefined && answer !== false) return answer;
     } catch (error) {
       last = `: ${error instanceof Error ? error.message : error}`;

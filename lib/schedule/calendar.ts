@@ -11,7 +11,7 @@ import type { Schedule } from "./calendar-grammar.ts";
 const DAY = 86_400;
 const WEEK = 7 * DAY;
 /** 29 February falls on a given weekday every 28 years, 40 where a century without leap day is between. */
-const YEARS_TO_LOOK = 41;
+const YEARS_TO_SEARCH = 41;
 /** The last second a JavaScript date can hold, with room for the search. */
 const LAST_SECOND = 8_640_000_000_000 - 45 * 366 * DAY;
 
@@ -85,7 +85,7 @@ function nextWallTime(schedule: Schedule, from: number): number | undefined {
     const time = nextTimeOfDay(schedule, from - day * DAY);
     if (time !== undefined) return day * DAY + time;
   }
-  const lastYear = schedule.years?.at(-1) ?? yearOf(day) + YEARS_TO_LOOK;
+  const lastYear = schedule.years?.at(-1) ?? yearOf(day) + YEARS_TO_SEARCH;
   for (day += 1; ; day += 1) {
     const date = new Date(day * DAY * 1000);
     const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + 1];

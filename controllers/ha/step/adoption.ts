@@ -43,8 +43,8 @@ function followObject(id: string, record: GuestRecord, world: World): readonly A
     ];
   }
   // The run strategy may become Manual at any time. Then the guest stays as it is.
-  if (record.withoutHa && !isOnDemand(view.withoutHa) && record.wish !== view.requested)
-    return [{ guest: id, record: { wish: view.requested === "Started" ? "Started" : "Stopped" } }];
+  if (record.withoutHa && !isOnDemand(view.withoutHa) && record.desiredState !== view.requested)
+    return [{ guest: id, record: { desiredState: view.requested === "Started" ? "Started" : "Stopped" } }];
   const { guestUid } = view;
   return guestUid === undefined || guestUid === record.guestUid ? NOTHING : [{ guest: id, record: { guestUid } }];
 }
@@ -95,5 +95,9 @@ function adopt(id: string, view: GuestView, left: LeftBehind | undefined): reado
 /** The record says what the guest does. The rules then start or stop it only if its run strategy asks for that. */
 function adoptWithoutHa(id: string, view: GuestView, objects: Pick<GuestRecord, "uid" | "guestUid">): AnyChange {
   const state = view.running ? "Started" : "Stopped";
-  return { adopted: id, record: { ...objects, node: view.owner, state, withoutHa: true, wish: state }, observed: true };
+  return {
+    adopted: id,
+    record: { ...objects, node: view.owner, state, withoutHa: true, desiredState: state },
+    observed: true,
+  };
 }

@@ -40,7 +40,7 @@ export function onAnswer(consequence: Consequence): Rule {
     const isFinal = answer.outcome !== "TryAgain" && answer.outcome !== "Locked";
     const taken: RecordFields = isFinal ? { processed, ...(guards(answer) ? { guarded: true } : {}) } : {};
     const change = consequence(answer.outcome, guest, world);
-    if (change === undefined) return isFinal ? { record: taken, goesOn: true } : undefined;
+    if (change === undefined) return isFinal ? { record: taken, continues: true } : undefined;
     return { ...change, record: { ...taken, ...change.record } };
   };
 }

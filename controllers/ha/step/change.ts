@@ -27,7 +27,7 @@ export interface Change extends Said {
   /** Fields of its record; `undefined` takes one away. */
   readonly record?: RecordFields;
   /** Its agent gets a new command for the state that it is in. */
-  readonly asksAnew?: true;
+  readonly reissuesCommand?: true;
   /** The guest is in that state already, so the new command asks for nothing. */
   readonly observed?: true;
   /** The time-out of a stop command. Absent: the driver's own limit. */
@@ -46,7 +46,7 @@ export interface Change extends Said {
   /** A node outside of maintenance was looked for. This is done once in a step. */
   readonly leftMaintenance?: true;
   /** The rules after this one are asked, too. Otherwise this change is final for the pass. */
-  readonly goesOn?: true;
+  readonly continues?: true;
 }
 
 export type RecordFields = {
@@ -60,7 +60,7 @@ export interface GuestChange extends Change {
 /** A guest is under HA from now on. */
 export interface Adoption extends Said {
   readonly adopted: string;
-  readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "wish" | "withoutHa">;
+  readonly record: Pick<GuestRecord, "state" | "node" | "uid" | "guestUid" | "desiredState" | "withoutHa">;
   /** See `Change`. */
   readonly observed?: true;
 }
@@ -97,7 +97,7 @@ export function recordAfter(record: GuestRecord, change: Change, now: Millisecon
     if (value === undefined) delete after[key];
     else after[key] = value;
   }
-  if (to !== undefined || change.asksAnew) delete after.processed;
+  if (to !== undefined || change.reissuesCommand) delete after.processed;
   if (to !== undefined) {
     delete after.queued;
     // The cause outlasts the next attempt of a live migration, and nothing else.

@@ -122,12 +122,12 @@ test("agents hear that the CRM has agreed to a disarm only after it is on record
 
 test("a disarm asks anew of every agent that has answered, so that none has to keep its watchdog", () => {
   const policy = { scheduler: "basic", rebalanceOnStart: false, disarm: "Ignore" } as const;
-  const look = (state: CrmState, now: number) =>
+  const observe = (state: CrmState, now: number) =>
     step(state, view({ policy, guests: { web: guest("n1", { result: answerOf(state) }) } }), now).state;
   // Adopted and unguarded: its first answer comes in the look that agrees, the second before the agent has heard of it.
-  const first = look(step(initialCrmState({}, {}, 0), view()).state, 20_000);
+  const first = observe(step(initialCrmState({}, {}, 0), view()).state, 20_000);
   assert.deepEqual([first.disarm?.agreed, first.guests.web?.guarded], [true, false]);
-  const second = look(first, 21_000);
+  const second = observe(first, 21_000);
   const { web } = second.guests;
   assert.notEqual(web?.command.uid, first.guests.web?.command.uid);
   const rest = step(second, view({ policy }), 40_000);
@@ -325,9 +325,9 @@ test("an HAResource that is made anew between two looks is taken under HA anew, 
   const state = started(view({ guests: { web: guest("n1", { uid: "a" }) } }));
   const old = view({ guests: { web: guest("n1", { uid: "a", result: answerOf(state) }) } });
   assert.deepEqual(step(state, old, 20_000).effects, []);
-  const anew = step(state, view({ guests: { web: guest("n1", { uid: "b" }) } }), 20_000);
-  assert.deepEqual(kinds(anew.effects), ["setResource"]);
-  const { web } = anew.state.guests;
+  const fromScratch = step(state, view({ guests: { web: guest("n1", { uid: "b" }) } }), 20_000);
+  assert.deepEqual(kinds(fromScratch.effects), ["setResource"]);
+  const { web } = fromScratch.state.guests;
   assert.deepEqual([web?.uid, web?.state, web?.node, web?.guarded], ["b", "Started", "n1", undefined]);
   assert.notEqual(web?.command.uid, state.guests.web?.command.uid);
 });
@@ -335,21 +335,21 @@ test("an HAResource that is made anew between two looks is taken under HA anew, 
 test("Guest and HAResource that are made anew together, for another node, start on neither while the guest may run where it was", () => {
   const was = { uid: "a", guestUid: "g" };
   const state = started(view({ guests: { web: guest("n2", was) } }));
-  const anew = (before: CrmState, change: Partial<GuestView>) => {
+  const fromScratch = (before: CrmState, change: Partial<GuestView>) => {
     const { web } = step(before, view({ guests: { web: guest("n1", change) } }), 60_000).state.guests;
     return [web?.state, web?.node];
   };
   const bothAway = step(step(state, away, 20_000).state, view({ guests: {} }), 40_000).state;
   for (const before of [state, bothAway]) {
-    assert.deepEqual(anew(before, { uid: "b", guestUid: "h", running: false }), ["Error", "n2"]);
-    assert.deepEqual(anew(before, { uid: "b", guestUid: "h", running: true }), ["Started", "n1"]);
+    assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "h", running: false }), ["Error", "n2"]);
+    assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "h", running: true }), ["Started", "n1"]);
     // The Guest is the same: who bound it elsewhere and made a new HAResource has decided that.
-    assert.deepEqual(anew(before, { uid: "b", guestUid: "g", running: false }), ["Started", "n1"]);
+    assert.deepEqual(fromScratch(before, { uid: "b", guestUid: "g", running: false }), ["Started", "n1"]);
   }
   assert.ok(state.guests.web);
   const stopped = { ...state, guests: { web: { ...state.guests.web, state: "Stopped" as const } } };
   const gone = step(stopped, view({ guests: {} }), 40_000).state;
-  assert.deepEqual(anew(gone, { uid: "b", guestUid: "h", running: false }), ["Started", "n1"], "it was stopped");
+  assert.deepEqual(fromScratch(gone, { uid: "b", guestUid: "h", running: false }), ["Started", "n1"], "it was stopped");
 });
 
 test("a guest whose HAResource is deleted is dropped, whether its Guest is there or not", () => {

@@ -75,7 +75,7 @@ export function crmStep(state: CrmState, view: CrmView, now: Milliseconds, param
   draft.take(followNodes(draft));
   draft.take(adoptNew(draft));
   draft.take(followObjects(draft));
-  draft.heedWishes();
+  draft.applyDesiredStates();
   draft.recount();
   const wentBack = heedStoreWentBack(draft);
   if (wentBack) draft.take(wentBack);

@@ -15,13 +15,13 @@ export function followDisarm(world: World): readonly AnyChange[] | undefined {
   const { disarm } = world.cluster;
   const wanted = world.view.policy.disarm;
   if (wanted === undefined) return disarm && arm(disarm, world);
-  if (disarm !== undefined) return goOn(disarm, world);
+  if (disarm !== undefined) return advance(disarm, world);
   const accepted = haEvent("command.accepted", undefined, { op: "disarm", mode: wanted.toLowerCase() });
   const begun: DisarmRecord = { mode: wanted, phase: "Disarming", agreed: false };
-  return [{ cluster: { disarm: begun }, events: [accepted] }, ...goOn(begun, world)];
+  return [{ cluster: { disarm: begun }, events: [accepted] }, ...advance(begun, world)];
 }
 
-function goOn(disarm: DisarmRecord, world: World): readonly AnyChange[] {
+function advance(disarm: DisarmRecord, world: World): readonly AnyChange[] {
   const isDisarming = disarm.phase === "Disarming";
   // Once the CRM has agreed, agents begin nothing more. So waiting for further answers would never end.
   const waits = isDisarming && !(world.policy.disarmSuspendsAll && disarm.agreed);
@@ -30,11 +30,11 @@ function goOn(disarm: DisarmRecord, world: World): readonly AnyChange[] {
     const state = world.guests.get(busy)?.state.toLowerCase();
     return [{ events: [haEvent("disarm.deferred", busy, { state })] }];
   }
-  const letGoing = world.guests.ids.flatMap((id) => letGo(id, disarm, world));
+  const releases = world.guests.ids.flatMap((id) => releaseGuest(id, disarm, world));
   const agreed = disarm.agreed ? disarm : { ...disarm, agreed: true };
-  if (!isDisarming || !agentsLetGo(world)) return [...letGoing, { cluster: { disarm: agreed } }];
+  if (!isDisarming || !agentsReleased(world)) return [...releases, { cluster: { disarm: agreed } }];
   const complete = haEvent("disarm.complete", undefined, {});
-  return [...letGoing, { cluster: { disarm: { ...agreed, phase: "Disarmed" } }, events: [complete] }];
+  return [...releases, { cluster: { disarm: { ...agreed, phase: "Disarmed" } }, events: [complete] }];
 }
 
 /** Whether the guest must settle first. This includes a guest that is just starting: frozen now, it would stay down until HA is armed. */
@@ -62,7 +62,7 @@ function suspends({ agreed, mode }: DisarmRecord, all: boolean): boolean {
 }
 
 /** The guest is frozen or left alone, so that its agent can close the watchdog. */
-function letGo(id: string, { mode, agreed }: DisarmRecord, world: World): readonly GuestChange[] {
+function releaseGuest(id: string, { mode, agreed }: DisarmRecord, world: World): readonly GuestChange[] {
   const record = world.guests.get(id);
   if (!record || record.withoutHa) return [];
   if (mode === "Freeze" && mayFreeze(record, world))
@@ -71,7 +71,7 @@ function letGo(id: string, { mode, agreed }: DisarmRecord, world: World): readon
   // The watchdog will be closed while the guest runs. The agent closes it only after a new command that it has not answered.
   const counts = record.guarded !== false || isAnswered(id, record, world);
   if (world.policy.disarmHeedsAgents && counts && isHeard(record.node, world))
-    return [{ guest: id, events: suspended, record: { guarded: false }, asksAnew: true }];
+    return [{ guest: id, events: suspended, record: { guarded: false }, reissuesCommand: true }];
   return suspended.length === 0 ? [] : [{ guest: id, events: suspended }];
 }
 
@@ -85,7 +85,7 @@ function isHeard(node: string, { view }: World): boolean {
   return named(view.nodes, node)?.member === true;
 }
 
-function agentsLetGo({ view }: World): boolean {
+function agentsReleased({ view }: World): boolean {
   return Object.values(view.nodes).every((node) => {
     if (!node.member || !node.agentAlive) return true;
     return node.agentMode === "Disarmed" || (node.agentMode === "Maintenance" && node.lease !== "agent");
@@ -113,5 +113,5 @@ function adoptOutsideMove(id: string, world: World): readonly GuestChange[] {
   if (world.policy.disarmHeedsAgents && !view.running) return [];
   const { owner } = view;
   const moved = haEvent("guest.relocated-outside", id, { node: record.node, target: owner });
-  return [{ guest: id, events: [moved], record: { node: owner }, asksAnew: true }];
+  return [{ guest: id, events: [moved], record: { node: owner }, reissuesCommand: true }];
 }

@@ -94,10 +94,10 @@ export class Draft implements World {
   }
 
   /** From here on, the view asks for what the records of guests that run on demand say. */
-  heedWishes(ids: readonly string[] = this.guests.ids): void {
+  applyDesiredStates(ids: readonly string[] = this.guests.ids): void {
     const changed = ids.flatMap((id) => {
       const view = named(this.view.guests, id);
-      const requested = view && isOnDemand(view.withoutHa) && this.guests.get(id)?.wish;
+      const requested = view && isOnDemand(view.withoutHa) && this.guests.get(id)?.desiredState;
       return requested && requested !== view.requested ? [[id, { ...view, requested }] as const] : [];
     });
     if (changed.length > 0)
@@ -144,17 +144,17 @@ export class Draft implements World {
   #changeGuest(id: string, change: Change): void {
     const old = this.guests.get(id);
     if (!old) return;
-    const { to, record: fields, bind, asksAnew, leftMaintenance } = change;
+    const { to, record: fields, bind, reissuesCommand, leftMaintenance } = change;
     if (bind !== undefined && named(this.view.guests, id)?.owner !== undefined) this.bound.set(id, bind);
     if (leftMaintenance) this.leftMaintenance.add(id);
-    if (to === undefined && fields === undefined && !asksAnew) return;
+    if (to === undefined && fields === undefined && !reissuesCommand) return;
     const after = recordAfter(old, change, this.now);
-    const isCommanded = to !== undefined || asksAnew;
+    const isCommanded = to !== undefined || reissuesCommand;
     const record = isCommanded ? { ...after, command: this.#command(id, after, change, old) } : after;
     this.loads.count(id, old, -1);
     this.loads.count(id, record, 1);
     this.guests.set(id, record);
-    if (record.wish !== old.wish) this.heedWishes([id]);
+    if (record.desiredState !== old.desiredState) this.applyDesiredStates([id]);
     if (to !== undefined) this.events.push(haEvent("guest.state", id, { from: old.state, to, ...change.shown }));
   }
 

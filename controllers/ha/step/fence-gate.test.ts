@@ -263,13 +263,13 @@ test("what was said before the node renewed its lease is no word against it", ()
     report,
   });
   let { observations, now } = off;
-  const look = (seconds: number, late: number) => {
+  const observe = (seconds: number, late: number) => {
     now += seconds * 1000;
     const reporters = ["n1", "n2"].map((node) => sample(node, (tokens[node] ?? 0) + late, without3));
     observations = observeLeases(observations, [...reporters, sample("n3", tokens.n3 ?? 0, all)], nodes, now, gate);
   };
-  look(1, 0);
-  look(5, 1);
+  observe(1, 0);
+  observe(5, 1);
   const patient = { ...gate, leaseDuration: 1000 };
   const input = {
     observations,

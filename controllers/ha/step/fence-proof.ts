@@ -113,7 +113,7 @@ function memberships(
   now: Milliseconds,
 ): ProofMembership[] {
   const { observations, node, votes } = question.input;
-  const counted = words(question, now, evidence)
+  const counted = attestations(question, now, evidence)
     .filter(({ proven, needed }) => proven >= needed)
     .sort((a, b) => (votes[b.reporter] ?? 0) - (votes[a.reporter] ?? 0) || (a.reporter < b.reporter ? -1 : 1));
   const found = new Map<string, ProofMembership>();
@@ -150,14 +150,18 @@ function memberships(
 }
 
 /** For how long the word of one agent proves that the node is gone, and how long that must be. */
-export interface Word {
+export interface Attestation {
   readonly reporter: string;
   readonly proven: Milliseconds;
   readonly needed: Milliseconds;
 }
 
 /** What agents say for this evidence. Those whose word does not count are left out. */
-export function words({ input, parameters }: GateQuestion, now: Milliseconds, evidence: FenceEvidence): Word[] {
+export function attestations(
+  { input, parameters }: GateQuestion,
+  now: Milliseconds,
+  evidence: FenceEvidence,
+): Attestation[] {
   const isSilence = evidence === "Silence";
   const needed = isSilence ? (parameters.silence?.delay ?? Number.POSITIVE_INFINITY) : parameters.fenceDelay;
   const found = isSilence ? silentFor(input, now, parameters) : missingFor(input, now, parameters);

@@ -86,12 +86,12 @@ function cameBack({ member, agentAlive, lease }: NodeView, { policy }: World): b
 /** Also needed without guests in `Fence`: a leader that died may have written only the state of the node. */
 function cancelFence(node: string, guests: readonly string[], world: World): AnyChange[] {
   const cancelled = { events: [haEvent("fence.cancelled", node, {})] };
-  const changes: AnyChange[] = guests.map((guest) => goOn(guest, node, world));
+  const changes: AnyChange[] = guests.map((guest) => failOver(guest, node, world));
   if (world.nodes.get(node)?.state !== "Fence") return [cancelled, ...changes];
   return [cancelled, { node, record: { state: "Online" } }, ...changes];
 }
 
-function goOn(guest: string, on: string, world: World): GuestChange {
+function failOver(guest: string, on: string, world: World): GuestChange {
   const { requested, runsOn = [] } = named(world.view.guests, guest) ?? {};
   if (requested !== "Started") return { guest, to: "RequestStop" };
   // If another node says that the guest runs there, that must be cleared up first.

@@ -27,7 +27,7 @@ test("a decision is data: nothing has changed before the draft takes it", () => 
   assert.deepEqual(
     changes.map(({ events = [], ...change }) => ({ ...change, events: events.map(({ kind }) => kind) })),
     [
-      { guest: "web", record: { queued: undefined }, refused: [], goesOn: true, events: ["command.ignored"] },
+      { guest: "web", record: { queued: undefined }, refused: [], continues: true, events: ["command.ignored"] },
       { guest: "web", to: "RequestStop", stopTimeoutSeconds: 30, events: [] },
     ],
   );

@@ -127,7 +127,7 @@ export function decideGuest(id: string, world: World): readonly GuestChange[] {
     if (change === undefined) continue;
     changes ??= [];
     changes.push({ guest: id, ...change });
-    if (!change.goesOn) break;
+    if (!change.continues) break;
     guest = { id, record: recordAfter(guest.record, change, world.now), view };
   }
   return changes ?? NOTHING;
@@ -161,7 +161,7 @@ function placeBeforeStart({ id, record }: Case, world: World): Change | undefine
   if (node === undefined || world.cluster.disarm !== undefined) return undefined;
   const moved = node !== record.node;
   const events = [haEvent("guest.place", id, { node, cause: "start", moved })];
-  if (!moved) return { events, goesOn: true };
+  if (!moved) return { events, continues: true };
   return { events, to: "RequestStartBalance", record: { target: node }, shown: { node: record.node, target: node } };
 }
 
@@ -188,16 +188,16 @@ function startEnded(outcome: Outcome, guest: Case, world: World): Change | undef
   if (outcome === "Failed") return startElsewhere(guest, world);
   if (outcome === "WrongNode") return fail(guest, { what: "start", reason: "wrong-node" });
   if (outcome !== "Ok" || record.crashed) return undefined;
-  if (tried.length === 0) return record.balanceBackoff && { record: { balanceBackoff: undefined }, goesOn: true };
+  if (tried.length === 0) return record.balanceBackoff && { record: { balanceBackoff: undefined }, continues: true };
   const events = [haEvent("guest.start-ok-after-failures", id, { node, tried })];
-  return { events, record: { triedNodes: [], relocations: 0 }, goesOn: true };
+  return { events, record: { triedNodes: [], relocations: 0 }, continues: true };
 }
 
 /** After crashes, a start alone is no success. Otherwise the guest would go from node to node for ever. */
 function forgetCrashes({ id, record, view }: Case): Change | undefined {
   if (!record.crashed || !view.isStable || !isDone(record)) return undefined;
   const events = [haEvent("guest.start-ok-after-failures", id, { node: record.node, tried: record.triedNodes })];
-  return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, goesOn: true };
+  return { events, record: { triedNodes: [], relocations: 0, crashed: undefined }, continues: true };
 }
 
 /** Nothing is moved while HA is disarmed. */
@@ -209,7 +209,7 @@ function stopEnded(outcome: Outcome, guest: Case, world: World): Change | undefi
   if (outcome === "Ok") return { to: "Stopped" };
   // A process that waits for a suspended pool cannot be ended. In Error, the guest would not be recovered when its host is reset.
   if (outcome === "Failed" && dataOn(guest.id, guest.record.node, world)?.is === "StorageFailed")
-    return { asksAnew: true, stopTimeoutSeconds: 0 };
+    return { reissuesCommand: true, stopTimeoutSeconds: 0 };
   if (outcome === "Failed") return fail(guest, { what: "stop", code: 1 });
   return outcome === "WrongNode" ? fail(guest, { what: "stop", reason: "wrong-node" }) : undefined;
 }

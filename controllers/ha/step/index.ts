@@ -19,6 +19,8 @@ export {
 } from "./fence-gate.ts";
 export { type GivenOrder, nextFenceOrder } from "./fence-order.ts";
 export {
+  type Attestation,
+  attestations,
   confirmsOff,
   fenceProof,
   type GateQuestion,
@@ -26,8 +28,6 @@ export {
   type LeaseFacts,
   recordedQuestion,
   timingsOnRecord,
-  type Word,
-  words,
 } from "./fence-proof.ts";
 export { tooOldForLive } from "./live-move.ts";
 export { type NodeVerdict, place } from "./placement.ts";

@@ -38,11 +38,11 @@ export function markHome({ id, record }: Case, world: World): Change | undefined
   const { node, home } = record;
   // Nobody returns to a node that leaves the cluster.
   if (isDraining(world, home ?? node))
-    return home === undefined ? undefined : { record: { home: undefined }, goesOn: true };
+    return home === undefined ? undefined : { record: { home: undefined }, continues: true };
   const state = world.nodes.get(node)?.state;
-  if (state === "Maintenance" && home === undefined) return { record: { home: node }, goesOn: true };
+  if (state === "Maintenance" && home === undefined) return { record: { home: node }, continues: true };
   if (state !== "Online" || home !== node) return undefined;
-  return { events: [haEvent("guest.home.cleared", id, { node })], record: { home: undefined }, goesOn: true };
+  return { events: [haEvent("guest.home.cleared", id, { node })], record: { home: undefined }, continues: true };
 }
 
 /** The guest moves where a rule, maintenance or its home wants it, and away from a node that leaves the cluster. */
@@ -67,9 +67,9 @@ export function moveWhereItBelongs(guest: Case, world: World): Change | undefine
 export function unblockMove({ id, record, view }: Case, world: World): Change | undefined {
   if (record.moveBlockedBy === undefined) return undefined;
   if (view.migrationPolicy !== "LiveOnly")
-    return { record: { moveBlockedBy: undefined, moveBackoff: undefined }, goesOn: true };
+    return { record: { moveBlockedBy: undefined, moveBackoff: undefined }, continues: true };
   const { node: target = record.node } = place(id, record, "stay", world);
-  return target === record.node ? { record: { moveBlockedBy: undefined }, goesOn: true } : undefined;
+  return target === record.node ? { record: { moveBlockedBy: undefined }, continues: true } : undefined;
 }
 
 /** Its agent has answered that the move is done. Until the old node no longer says that the guest runs there, it has not arrived. */
@@ -91,7 +91,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
   const { node, target, home } = record;
   const staysOff = isOnDemand(view.withoutHa) && hasShutDown(view.result);
   const to: DecidedState = view.requested === "Started" && !staysOff ? "Started" : "RequestStop";
-  const wish = staysOff && ({ wish: "Stopped" } as const);
+  const desiredState = staysOff && ({ desiredState: "Stopped" } as const);
   switch (outcome) {
     case "Ok":
       if (target === undefined) return undefined;
@@ -100,7 +100,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
         bind: target,
         data: dataAfterMove(guest, target, world),
         record: {
-          ...wish,
+          ...desiredState,
           node: target,
           home: target === home ? undefined : home,
           moveBackoff: undefined,
@@ -121,7 +121,7 @@ export function moveEnded(outcome: Outcome, guest: Case, world: World): Change |
       const moveBackoff = nextMove(record, world);
       const blocked = blockedByAgent(guest);
       const events = [...(blocked.events ?? []), ...failedMove(id, moveBackoff, world)];
-      return { events, to, record: { ...blocked.record, moveBackoff, ...wish }, shown: { node } };
+      return { events, to, record: { ...blocked.record, moveBackoff, ...desiredState }, shown: { node } };
     }
     default:
       return undefined; // not done yet
@@ -170,7 +170,7 @@ export function startElsewhere(guest: Case, world: World): Change {
   const { node: target } = place(id, { ...record, triedNodes }, "retry", world);
   if (target === undefined || target === record.node) {
     const again = haEvent("guest.start-failed", id, { next: "retry-here", tried: triedNodes }, "warning");
-    return { events: [failed, again], asksAnew: true, data: record.command.data, record: tried };
+    return { events: [failed, again], reissuesCommand: true, data: record.command.data, record: tried };
   }
   const change = move(guest, { target, mode: modeOf(guest, target, world), cause: "placement" }, tried);
   return { ...change, events: [failed, ...(change.events ?? [])] };

@@ -37,7 +37,7 @@ function stateAfter(state: NodeState, view: NodeView, { policy }: World): NodeSt
   if (state === "Unknown" || state === "Gone") return isHeld ? state : "Online";
   if (state === "Online") return view.agentMode === "Maintenance" ? "Maintenance" : state;
   // The last report of a lost agent stays in force. Silence does not end maintenance.
-  const isTold = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastWordStays);
+  const isTold = view.agentMode !== "Maintenance" && (view.agentAlive || !policy.lastReportStays);
   return state === "Maintenance" && isTold ? "Online" : state;
 }
 

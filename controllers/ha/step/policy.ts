@@ -12,7 +12,7 @@ export interface CrmPolicy {
   /** A fence is cancelled when the node is back with its own Lease before it was taken. */
   readonly cancelsFences: boolean;
   /** When an agent is lost, its last word on maintenance stays in force. */
-  readonly lastWordStays: boolean;
+  readonly lastReportStays: boolean;
   /** When agents say that a guest runs on another node than its record says, the agents are believed. */
   readonly heedsWhatRuns: boolean;
   /** A binding that differs from the record is taken seriously: a leader that died, or a person, may have changed it. */
@@ -50,7 +50,7 @@ export const QUORATE_POLICY: CrmPolicy = {
   guardedGuestsOnly: true,
   takenLeaseKeepsNodeOut: true,
   cancelsFences: true,
-  lastWordStays: true,
+  lastReportStays: true,
   heedsWhatRuns: true,
   heedsBindings: true,
   movesLiveOnlyWhatRuns: true,

@@ -110,7 +110,7 @@ export function obeyRequest(guest: Case, world: World): Change | undefined {
   const { timeout } = request;
   if (record.state === "Stopped") {
     const ignored = haEvent("command.ignored", id, { op: "stop", reason: "already-stopped" });
-    return { events: [ignored], record: { queued: undefined }, goesOn: true };
+    return { events: [ignored], record: { queued: undefined }, continues: true };
   }
   const requested = haEvent("guest.stop.requested", id, { timeout });
   return { events: [requested], to: "RequestStop", stopTimeoutSeconds: timeout, shown: { timeout } };
@@ -125,13 +125,13 @@ function obeyMove(guest: Case, request: MoveRequest, world: World): Change {
   if (target === record.node || !world.placeable.includes(target)) {
     const reason = target === record.node ? "already-there" : "target-not-online";
     const ignored = haEvent("command.ignored", id, { op: "move", mode, target, reason });
-    return { events: [ignored], refused: refusal(request, reason), record: { queued: undefined }, goesOn: true };
+    return { events: [ignored], refused: refusal(request, reason), record: { queued: undefined }, continues: true };
   }
   const because = whyNotLive(guest, target, world);
   if (because !== undefined && (keepsRunning || (asked !== undefined && world.view.liveOnly?.has(asked)))) {
     const rejected = haEvent("command.rejected", id, { op: "move", mode, target, reason: "not-live", because });
     const refused = refusal(request, "not-live", because);
-    return { events: [rejected], refused, record: { queued: undefined }, goesOn: true };
+    return { events: [rejected], refused, record: { queued: undefined }, continues: true };
   }
   // The operator's choice replaces the wish to return home.
   const home = world.policy.moveClearsHome ? { home: undefined } : {};

@@ -97,7 +97,7 @@ function checkFeasibility(rules: readonly Rule[], nodeCount: number): DroppedRul
     ...notBoth(sets, apart),
     ...onePriorityWithResourceRules(rules.filter(isTogether), apart, rulesOf),
     ...togetherInOneNodeRule(sets, rulesOf),
-    ...apartHasRoom(apart, rulesOf),
+    ...apartHasEnoughNodes(apart, rulesOf),
   ].sort((a, b) => compare(a.rule, b.rule));
 }
 
@@ -164,7 +164,7 @@ function togetherInOneNodeRule(
   return dropped;
 }
 
-function apartHasRoom(
+function apartHasEnoughNodes(
   apart: readonly ResourceRule[],
   rulesOf: ReadonlyMap<string, readonly NodeRule[]>,
 ): DroppedRule[] {
@@ -172,8 +172,8 @@ function apartHasRoom(
   for (const rule of apart) {
     const bound = rule.guests.filter((guest) => rulesOf.get(guest)?.some((nodeRule) => nodeRule.strict) === true);
     const nodeRules = new Set(bound.flatMap((guest) => rulesOf.get(guest) ?? []).filter((nodeRule) => nodeRule.strict));
-    const room = new Set([...nodeRules].flatMap((nodeRule) => Object.keys(nodeRule.nodes)));
-    if (bound.length <= room.size) continue;
+    const allowedNodes = new Set([...nodeRules].flatMap((nodeRule) => Object.keys(nodeRule.nodes)));
+    if (bound.length <= allowedNodes.size) continue;
     dropped.push(drop(rule, "apart-set-restricted-to-too-few-nodes"));
     for (const nodeRule of nodeRules) dropped.push(drop(nodeRule, "node-rule-leaves-apart-set-too-few-nodes"));
   }

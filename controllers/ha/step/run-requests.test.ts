@@ -8,7 +8,7 @@ const withWeb = (web) => view({ guests: { web: guest("n1", { request, ...web }) 
 
 for (const withoutHa of [undefined, "Always", "Manual", "Unset"]) {
   const strategy = withoutHa && { withoutHa };
-  const record = withoutHa && { withoutHa: true, guarded: false, wish: "Started" };
+  const record = withoutHa && { withoutHa: true, guarded: false, desiredState: "Started" };
 
   test(`a storage move restarts a guest once (${withoutHa ?? "HA"})`, () => {
     let { state } = step({ web: "n1" }, withWeb(strategy), record);
@@ -27,11 +27,11 @@ for (const withoutHa of [undefined, "Always", "Manual", "Unset"]) {
   test(`a storage move starts no guest that has stopped or is to stop (${withoutHa ?? "HA"})`, () => {
     for (const [web, change] of [
       [{ running: false }, {}],
-      [{ requested: "Stopped" }, { wish: "Stopped" }],
-      [{}, { state: "RequestStop", wish: "Stopped" }],
+      [{ requested: "Stopped" }, { desiredState: "Stopped" }],
+      [{}, { state: "RequestStop", desiredState: "Stopped" }],
       [
         { requested: "Stopped", running: false },
-        { state: "Stopped", wish: "Stopped" },
+        { state: "Stopped", desiredState: "Stopped" },
       ],
     ]) {
       const { state } = step({ web: "n1" }, withWeb({ ...strategy, ...web }), { ...record, ...change });

@@ -18,7 +18,9 @@ export function takeRunRequests(world: World): readonly GuestChange[] {
 }
 
 function keepsRunning({ record, view }: Case): boolean {
-  return record.state === "Started" && record.wish !== "Stopped" && view.requested === "Started" && view.running;
+  return (
+    record.state === "Started" && record.desiredState !== "Stopped" && view.requested === "Started" && view.running
+  );
 }
 
 /** The guest may run on through these states, so a restart waits for their end. */
@@ -30,7 +32,7 @@ function carryOut(action: RunRequest["action"], { record, view }: Case, world: W
   const onDemand = isOnDemand(view.withoutHa);
   const stop = { to: "RequestStop", stopTimeoutSeconds: view.stopTimeoutSeconds } as const;
   const wanted: Change = {
-    record: { startBackoff: undefined, ...(onDemand && { wish: action === "Stop" ? "Stopped" : "Started" }) },
+    record: { startBackoff: undefined, ...(onDemand && { desiredState: action === "Stop" ? "Stopped" : "Started" }) },
   };
   // The record of a guest that runs on demand may be a moment behind, so its agent gets a command in any case.
   const isAtRest = state === "Started" || (onDemand && state === "Stopped");

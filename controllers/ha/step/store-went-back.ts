@@ -120,7 +120,7 @@ const UNDER_WAY = new Set<DecidedState>(["Fence", "Recovery", "Migrate", "Reloca
  * from the time of the backup.
  */
 function believe(guest: string, world: World): GuestChange {
-  const asked = { guest, record: { guarded: false }, asksAnew: true } as const;
+  const asked = { guest, record: { guarded: false }, reissuesCommand: true } as const;
   const record = world.guests.get(guest);
   const view = named(world.view.guests, guest);
   const [node, ...others] = view?.runsOn ?? [];
@@ -128,7 +128,13 @@ function believe(guest: string, world: World): GuestChange {
     // A command from the backup is not carried out. The record says what the guest does.
     const on = node !== undefined && others.length === 0 ? node : view.owner;
     const to = view.runsOn?.includes(on) === true ? "Started" : "Stopped";
-    return { guest, to, observed: true, record: { node: on, wish: to }, ...(on !== view.owner && { bind: on }) };
+    return {
+      guest,
+      to,
+      observed: true,
+      record: { node: on, desiredState: to },
+      ...(on !== view.owner && { bind: on }),
+    };
   }
   if (record === undefined || view === undefined) return asked;
   if (node === undefined) {

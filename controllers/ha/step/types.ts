@@ -101,7 +101,7 @@ export interface GuestRecord {
    */
   readonly guarded?: boolean;
   /** Of a guest without HA: whether it is to run. If it runs on demand, this replaces `GuestView.requested`, which may lag. */
-  readonly wish?: "Started" | "Stopped";
+  readonly desiredState?: "Started" | "Stopped";
   /** The last `GuestView.request` that was taken. */
   readonly requestId?: string;
   /** Volatile: how many starts of a guest without HA failed in a row, and the earliest time for the next one. */

@@ -26,7 +26,7 @@ export function waitWhileOnlyElsewhere(guest: Case, world: World): Change | unde
   if (runsOn === undefined) return undefined;
   if (!runsOn.includes(record.node)) return waitWhileElsewhere(guest, world);
   if (runsOn.length === 1 || !world.policy.heedsWhatRuns || !world.newRound) return undefined;
-  return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], goesOn: true };
+  return { events: [haEvent("guest.runs-twice", id, { nodes: runsOn.join(", ") })], continues: true };
 }
 
 /** Somebody bound the guest to another node by hand, or made its Guest object anew. A person has to say where it runs. */

@@ -21,10 +21,10 @@ const STOP_GRACE = 10_000;
 /** A person has confirmed that its host is off, and has chosen the next one. If that may not have the guest, nothing changes. */
 export function takeByForce(guest: Case, world: World): Change | undefined {
   if (guest.view.forcedTo === undefined) return undefined;
-  const wish = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
-  const change = recover({ ...guest, view: { ...guest.view, requested: wish } }, world);
+  const desiredState = guest.view.withoutHa === "Halted" ? "Stopped" : "Started";
+  const change = recover({ ...guest, view: { ...guest.view, requested: desiredState } }, world);
   if (change?.bind === undefined) return WAIT;
-  return { ...change, record: { ...change.record, wish, guarded: false, home: undefined } };
+  return { ...change, record: { ...change.record, desiredState, guarded: false, home: undefined } };
 }
 
 /** Its agent has refused the start. While that agent is not heard, somebody may have started the guest by hand. */
@@ -37,14 +37,14 @@ export function waitWhileUnheard({ record, view }: Case, world: World): Change |
 export function followBinding({ record, view }: Case): Change | undefined {
   const isShown = view.lastNode === undefined ? record.state === "Stopped" : view.lastNode === record.node;
   if (view.owner === record.node || !isShown) return undefined;
-  return { to: "Stopped", record: { node: view.owner, wish: "Stopped", home: undefined } };
+  return { to: "Stopped", record: { node: view.owner, desiredState: "Stopped", home: undefined } };
 }
 
 /** It was started by hand, or with its host. The record says so, because a move starts the guest again only if it ran. */
 export function noticeStart({ record, view }: Case, world: World): Change | undefined {
   if (!isOnDemand(view.withoutHa) || view.requested === "Started" || !isListed({ record, view })) return undefined;
   if (!view.running || world.now - record.since <= STOP_GRACE) return WAIT;
-  return { to: "Started", record: { wish: "Started" }, observed: true, shown: { node: record.node } };
+  return { to: "Started", record: { desiredState: "Started" }, observed: true, shown: { node: record.node } };
 }
 
 /** It was shut down from inside, has failed, or ended with its host. */
@@ -52,7 +52,7 @@ export function noticeEnd({ record, view }: Case, world: World): Change | undefi
   const isReported = named(world.view.nodes, record.node)?.guests !== undefined;
   if (!isOnDemand(view.withoutHa) || isStarting(record) || !isReported) return undefined;
   if (view.running || isListed({ record, view })) return undefined;
-  return { to: "Stopped", record: { wish: "Stopped" } };
+  return { to: "Stopped", record: { desiredState: "Stopped" } };
 }
 
 function isListed({ record, view }: Pick<Case, "record" | "view">): boolean {
@@ -72,7 +72,7 @@ export function startEndedWithoutHa(outcome: Outcome, guest: Case, world: World)
   const { id, record } = guest;
   if (outcome === "WrongData" && !hasNewest(id, record.node, world)) return placeAgain(guest);
   if (outcome === "WrongData" || outcome === "Failed" || outcome === "WrongNode") return restAfterFailure(guest, world);
-  return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, goesOn: true } : undefined;
+  return outcome === "Ok" && record.startBackoff ? { record: { startBackoff: undefined }, continues: true } : undefined;
 }
 
 /** Nothing is given up for good. `Always` starts again after a pause that doubles with each failure, up to 32 times the first. */
@@ -81,7 +81,7 @@ export function restAfterFailure({ record, view }: Case, { now, parameters }: Wo
   const baseMs = parameters.moveRetryDelay;
   const notBefore = now + backoffMs(failures, { baseMs, maxMs: 32 * baseMs });
   const startBackoff = view.withoutHa === "Always" ? { failures, notBefore } : undefined;
-  return { to: "Stopped", record: { wish: "Stopped", startBackoff } };
+  return { to: "Stopped", record: { desiredState: "Stopped", startBackoff } };
 }
 
 /** Applies the rule only after the pause that follows a failed start. */

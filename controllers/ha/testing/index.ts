@@ -309,7 +309,7 @@ export class CrmWorld {
       await this.clock.advance(1000);
       for (const [node, report] of this.reports) await this.#beat(node, report);
       await this.refresh();
-      this.crm.look();
+      this.crm.observe();
       try {
         await this.crm.round({
           identity: "test",

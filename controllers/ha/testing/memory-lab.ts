@@ -96,7 +96,7 @@ export class MemoryLab {
       await this.clock.advance(1000);
       for (const node of [...this.members, ...this.isolated]) if (!this.silent.includes(node)) await this.renew(node);
       await this.#refresh();
-      this.#crm.look();
+      this.#crm.observe();
       await this.meanwhile();
       const { signal } = new AbortController();
       await this.#crm.round({ identity: "test", incarnation: "1", mayAct: () => true, signal }).catch(() => undefined);

@@ -218,7 +218,7 @@ export class FakeAgent {
     const { client, ring, namespace, node, addresses } = this.#options;
     const own = ring.running.get(node);
     const report = ring.report(node);
-    const [found, sought, key] = await Promise.all([this.#lookAround(own), this.#lookForGuests(), this.key.report()]);
+    const [found, sought, key] = await Promise.all([this.#scanHost(own), this.#findGuests(), this.key.report()]);
     const peers = (report?.members.length ?? 1) - 1;
     const links = own?.config.nodes.find(({ name }) => name === node)?.addresses ?? [];
     await client.applyStatus(
@@ -254,7 +254,7 @@ export class FakeAgent {
   }
 
   /** What its host has, while nothing is published for the Cluster object that is there. */
-  async #lookAround(own: Published | undefined): Promise<FoundOnHost | undefined> {
+  async #scanHost(own: Published | undefined): Promise<FoundOnHost | undefined> {
     const { client, namespace } = this.#options;
     const [cluster] = (await client.list(CLUSTERS, { namespace })).items;
     const config = await client.get(CONFIG_MAPS, { namespace, name: COROSYNC_CONFIG });
@@ -267,7 +267,7 @@ export class FakeAgent {
   }
 
   /** What its host has of Guests without a node, while there are such. */
-  async #lookForGuests(): Promise<SoughtOnHost | undefined> {
+  async #findGuests(): Promise<SoughtOnHost | undefined> {
     const { client, namespace } = this.#options;
     const { items } = await client.list(GUESTS, { namespace });
     const guestUids = items.flatMap(({ metadata, status }) => (status?.nodeName ? [] : [metadata.uid ?? ""]));

@@ -104,7 +104,7 @@ export class World {
       const plan = planPolicies(this.snapshot(), undefined, { wallMs: this.wallMs });
       assert.ok("work" in plan);
       this.#carryOut(plan.work);
-      if (this.written.length === before) return plan.lookAgainMs;
+      if (this.written.length === before) return plan.requeueAfterMs;
     }
     assert.fail(`it does not come to rest: ${this.written.slice(-10).join(", ")}`);
   }
