@@ -1,7 +1,7 @@
 import { CommanderError } from "commander";
 import { completions } from "./completion.ts";
 import { program } from "./program.ts";
-import { print, tellProblem } from "./shared/command-line.ts";
+import { print, printProblem } from "./shared/command-line.ts";
 import { EXIT, failureOf } from "./shared/failures.ts";
 
 /** For mistakes that no similar name explains. */
@@ -27,12 +27,12 @@ export async function main(args: string[]): Promise<void> {
   } catch (error) {
     if (error instanceof CommanderError) {
       const hint = HINTS.find(([pattern]) => pattern.test(error.message));
-      if (hint !== undefined) tellProblem(hint[1]);
+      if (hint !== undefined) printProblem(hint[1]);
       process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
       return;
     }
     const { text, exitCode } = failureOf(error);
-    tellProblem(text);
+    printProblem(text);
     process.exitCode = exitCode;
   }
 }

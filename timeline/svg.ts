@@ -116,9 +116,9 @@ function bar(lane: string, { from, to, state }: Span, y: number, height: number,
   const said = tone === "gap" ? `${state} ${Math.round((to - from) * 10) / 10} s` : state;
   const title = `<title>${xmlText(`${lane}: ${state} from ${from} s to ${to} s`)}</title>`;
   const isThin = height < BAR;
-  const room = isThin ? CHARACTER * 0.85 : CHARACTER;
+  const remaining = isThin ? CHARACTER * 0.85 : CHARACTER;
   const label = `<text class="in-${tone}" x="${x(from) + 4}" y="${y + height - (isThin ? 3 : 6)}" font-size="${isThin ? 9 : 11}">${xmlText(said)}</text>`;
-  const shown = width > said.length * room + 8 ? label : "";
+  const shown = width > said.length * remaining + 8 ? label : "";
   return `<rect class="${tone}" x="${x(from)}" y="${y}" width="${width}" height="${height}" rx="2">${title}</rect>${shown}`;
 }
 

@@ -1,7 +1,7 @@
 /** Draws a timeline for a terminal: the bars, and below them what happened in order. */
 import type { Lane, Mark, Picture, Span, Tone } from "./picture.ts";
 
-export interface TextLook {
+export interface TextStyle {
   /** Columns of the terminal. */
   readonly width: number;
   readonly paintBar: (tone: Tone, text: string) => string;
@@ -13,10 +13,10 @@ const LEAST_COLUMNS = 40;
 /** Columns between two times of the scale. */
 const TICK_COLUMNS = 9;
 
-export function drawText(picture: Picture, look: TextLook): string {
+export function drawText(picture: Picture, style: TextStyle): string {
   const lanes = picture.groups.flatMap((group) => group.lanes);
   const left = Math.max(0, ...lanes.map(({ name }) => name.length)) + 2;
-  const columns = Math.max(LEAST_COLUMNS, look.width - left);
+  const columns = Math.max(LEAST_COLUMNS, style.width - left);
   const column = (t: number) => {
     const at =
       ((Math.min(Math.max(t, picture.from), picture.to) - picture.from) / (picture.to - picture.from)) * columns;
@@ -24,30 +24,30 @@ export function drawText(picture: Picture, look: TextLook): string {
   };
   const indent = " ".repeat(left);
   const rows = lanes.flatMap((lane) => [
-    `${lane.name.padEnd(left)}${barsOf(lane.spans, column, picture, look)}`,
-    ...(lane.below.length === 0 ? [] : [`${indent}${barsOf(lane.below, column, picture, look)}`]),
+    `${lane.name.padEnd(left)}${barsOf(lane.spans, column, picture, style)}`,
+    ...(lane.below.length === 0 ? [] : [`${indent}${barsOf(lane.below, column, picture, style)}`]),
   ]);
   const more = picture.groups.flatMap((group) => group.more ?? []);
   return [
     picture.title,
     "",
-    `${indent}${look.faint(scale(picture, columns, column))}`,
+    `${indent}${style.faint(scale(picture, columns, column))}`,
     ...[...rows, ...more].map((row) => row.trimEnd()),
     "",
-    ...momentsOf(picture, lanes).map((mark) => `${seconds(mark.t).padStart(9)}  ${look.paintMark(mark, mark.label)}`),
+    ...momentsOf(picture, lanes).map((mark) => `${seconds(mark.t).padStart(9)}  ${style.paintMark(mark, mark.label)}`),
     "",
-    ...picture.notes.map(look.faint),
+    ...picture.notes.map(style.faint),
     "",
   ].join("\n");
 }
 
-function barsOf(spans: readonly Span[], column: (t: number) => number, { toneOf }: Picture, look: TextLook): string {
+function barsOf(spans: readonly Span[], column: (t: number) => number, { toneOf }: Picture, style: TextStyle): string {
   let text = "";
   let at = 0;
   for (const { from, to, state } of spans) {
     const [start, end] = [column(from), column(to)];
     if (end <= start) continue;
-    text += " ".repeat(Math.max(0, start - at)) + look.paintBar(toneOf(state), segment(state, end - start));
+    text += " ".repeat(Math.max(0, start - at)) + style.paintBar(toneOf(state), segment(state, end - start));
     at = end;
   }
   return text;

@@ -3,13 +3,13 @@ import {
   ADOPT_ANNOTATION,
   ADOPTED,
   adoptOn,
-  beginAnew,
   CLUSTER_NODES,
   CLUSTERS,
   findCondition,
   GUESTS,
   type Guest,
   PROVISIONED_ANNOTATION,
+  startAsNew,
 } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
@@ -85,7 +85,7 @@ export async function adoptGuest(
         : `Guest "${name}" waits for something else: ${said.message}`,
     );
   if (node !== undefined) await requireDisksOn(client, guest, node);
-  const decided = asNew ? beginAnew(uid) : node === undefined ? uid : adoptOn(uid, node);
+  const decided = asNew ? startAsNew(uid) : node === undefined ? uid : adoptOn(uid, node);
   // An exported Guest is marked as having had disks, which keeps it from getting empty ones.
   const isMarked = guest.metadata.annotations?.[PROVISIONED_ANNOTATION] !== undefined;
   const unmarked = asNew && isMarked && { [PROVISIONED_ANNOTATION]: null };
@@ -130,7 +130,7 @@ export async function adoptHost(client: Api, namespace: string, name: string): P
   await client.mergePatch(
     CLUSTER_NODES,
     { namespace, name },
-    { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: beginAnew(uid) } } },
+    { metadata: { uid, annotations: { [ADOPT_ANNOTATION]: startAsNew(uid) } } },
     BY,
   );
   return `${name} joins when its corosync is stopped. Its file and key are kept in /etc/corosync, as *.before-quorate`;

@@ -14,7 +14,7 @@ import { type ResourceType, rfc3339 } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { type AttachFlags, addAttachFlags, attachBackup } from "../attach/index.ts";
 import { ageOf, bytes, progressText } from "../shared/age.ts";
-import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "../shared/command-line.ts";
+import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { table } from "../shared/table.ts";
@@ -189,7 +189,7 @@ async function awaitListings({ client, namespace }: Connection, refresh: boolean
     });
     return problems.some(({ waits }) => waits) && elapsedMs < LISTING_MS ? undefined : problems;
   });
-  for (const { text } of found) tellProblem(text);
+  for (const { text } of found) printProblem(text);
 }
 
 async function createBackup(at: Connection, guestName: string, flags: WaitFlags & { store?: string }): Promise<void> {

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { type Guest, overriddenFields } from "../../crds/index.ts";
-import { type Format, formatOption, print, repeated, tellProblem, withConnection } from "../shared/command-line.ts";
+import { type Format, formatOption, print, printProblem, repeated, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { EXIT, usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
@@ -79,7 +79,7 @@ async function createGuest({ client, namespace }: Connection, name: string, flag
   const objects = objectsOf(request, storageName);
   await validate(client, objects);
   const overridden = overriddenFields(request.userData ?? "", request);
-  for (const warning of [...warnings, ...overridden]) tellProblem(`warning: ${warning}`);
+  for (const warning of [...warnings, ...overridden]) printProblem(`warning: ${warning}`);
   if (flags.output !== undefined) return printObjects(objects, flags);
   if (!flags.dryRun) await createAll(client, objects);
   for (const { object } of objects)
@@ -137,7 +137,7 @@ async function readPassword(): Promise<string> {
 function printObjects(objects: readonly NewObject[], { output }: Format): void {
   const items = objects.map(({ object }) => object);
   if (items.some(({ kind }) => kind === "Secret"))
-    tellProblem("warning: the Secret is printed in plain text; encrypt it, or keep it out of Git");
+    printProblem("warning: the Secret is printed in plain text; encrypt it, or keep it out of Git");
   if (output === "json") print(`${JSON.stringify({ apiVersion: "v1", kind: "List", items }, undefined, 2)}\n`);
   else print(manifestsOf(items));
 }

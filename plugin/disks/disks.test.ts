@@ -98,12 +98,12 @@ test("a removal deletes the guest's objects, asks all nodes, and stays in force 
   const { clock, uid, said, all, removal, removals, empty } = await lab();
   const done = removeGuest("web1", removal("web1"));
   await clock.advance(1_000);
-  const wish = [{ vmid: 100, uid }];
-  assert.deepEqual(await removals(), [wish, wish, wish]);
+  const request = [{ vmid: 100, uid }];
+  assert.deepEqual(await removals(), [request, request, request]);
   await empty("n1");
   await clock.advance(1_000);
   await done;
-  assert.deepEqual(await removals(), [[], [], wish]);
+  assert.deepEqual(await removals(), [[], [], request]);
   assert.match(said.at(-1) ?? "", /^n3: it removes its disks when/);
   const left = [...(await all(GUESTS)), ...(await all(HA_RESOURCES)), ...(await all(REPLICATION_JOBS))];
   assert.deepEqual(
@@ -134,6 +134,6 @@ test("a disk of other software with the guest's vmid stays", async () => {
   const ended = removeGuest("web1", removal("web1")).catch(() => undefined);
   await clock.advance(6_000);
   await ended;
-  assert.deepEqual(new Set((await removals()).flat().map((wish) => wish.uid)), new Set([uid]));
+  assert.deepEqual(new Set((await removals()).flat().map((request) => request.uid)), new Set([uid]));
   assert.match(said.join("\n"), /n1: vm-100-disk-0 in storage "tank" names no Guest, and stays/);
 });

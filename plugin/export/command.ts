@@ -2,7 +2,7 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { exportText, missingReferences } from "../../crds/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { print, printProblem, withConnection } from "../shared/command-line.ts";
 import { type Connection, type ConnectionFlags, objectName } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
@@ -54,7 +54,7 @@ async function liveExport(at: Connection, { onlyStore, withSecrets }: ExportFlag
   const objects = withSecrets || onlyStore !== undefined ? await withReferences(at, own) : own;
   const missing = missingReferences(objects).join(", ");
   if (missing !== "")
-    tellProblem(
+    printProblem(
       objects === own
         ? `needed, and not included without --with-secrets: ${missing}`
         : `named by an object, but not found: ${missing}`,

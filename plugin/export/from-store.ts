@@ -5,7 +5,7 @@ import { PODS, SECRETS } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
 import { execInAgent } from "../shared/agent-exec.ts";
 import { AGENTS } from "../shared/agent-log.ts";
-import { tellProblem } from "../shared/command-line.ts";
+import { printProblem } from "../shared/command-line.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
 import { notFound } from "../shared/failures.ts";
 import { requireStore } from "./objects.ts";
@@ -37,7 +37,7 @@ export async function readFromStore(
   for (const pod of pods.slice(0, MOST_HOSTS)) {
     const { stdout, stderr, failure } = await execInAgent(pod, flags, ["read-export"], JSON.stringify(request));
     if (failure === undefined) {
-      tellProblem(stderr.trim());
+      printProblem(stderr.trim());
       return stdout;
     }
     failures.push(`${pod.spec?.nodeName}: ${failure}`);

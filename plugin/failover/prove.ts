@@ -1,6 +1,8 @@
 /** Checks the record of a fence again, with the functions by which the controllers decided. Pure: it needs no cluster. */
 
 import {
+  type Attestation,
+  attestations,
   CLOCK_RATE_ERROR,
   checkTimings,
   fenceGate,
@@ -8,8 +10,6 @@ import {
   recordedQuestion,
   timingsOnRecord,
   totalVotes,
-  type Word,
-  words,
 } from "../../controllers/ha/step/index.ts";
 import type {
   ClusterNode,
@@ -92,7 +92,7 @@ function reasonsFor(
 /** The proof by time: the host must have been reset before its Lease was taken. */
 function timeSteps(node: string, proof: FenceProof, timings: ProofTimings, question: GateQuestion): ProofStep[] {
   const { evidence = "Membership" } = proof;
-  const heard = words(question, 0, evidence);
+  const heard = attestations(question, 0, evidence);
   const { leaseDurationMilliseconds: leaseDuration } = timings;
   const { holder = "nobody", epoch = 0, unchangedMilliseconds: unchanged = 0 } = proof.lease;
   const isUnchanged = unchanged >= leaseDuration;
@@ -130,7 +130,7 @@ function waitStep(timings: ProofTimings, evidence: FenceEvidence): ProofStep {
 function reportStep(
   node: string,
   report: ProofReport,
-  word: Word | undefined,
+  word: Attestation | undefined,
   evidence: FenceEvidence,
   ring: string,
 ): ProofStep {
@@ -149,7 +149,7 @@ function reportStep(
   return { holds: proven >= needed, says };
 }
 
-function votesStep({ input }: GateQuestion, heard: readonly Word[], evidence: FenceEvidence): ProofStep {
+function votesStep({ input }: GateQuestion, heard: readonly Attestation[], evidence: FenceEvidence): ProofStep {
   const proving = heard.filter(({ proven, needed }) => proven >= needed);
   const ofNodes = proving.reduce((sum, { reporter }) => sum + (input.votes[reporter] ?? 0), 0);
   const given = proving.map(({ reporter }) => input.observations[reporter]?.report?.qdeviceVotes ?? 0);

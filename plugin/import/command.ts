@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
-import { clock, print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { clock, print, printProblem, withConnection } from "../shared/command-line.ts";
 import { type ConnectionFlags, connectTo, objectName } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { printerOn } from "../shared/printer.ts";
@@ -21,7 +21,7 @@ export function addImporting(top: Command): void {
         const { proposeImport } = await import("./corosync.ts");
         const { manifests, next } = await proposeImport(client, namespace);
         print(manifests);
-        tellProblem(next);
+        printProblem(next);
       }),
     );
   importing
@@ -72,7 +72,7 @@ function addOva(importing: Command): void {
     const notices = await withinTimeout(options, goal, (signal, printer) =>
       createOva({ ...at, signal }, file, options, printer),
     );
-    for (const notice of notices) tellProblem(notice);
+    for (const notice of notices) printProblem(notice);
   });
 }
 
@@ -88,7 +88,7 @@ function bridgeOf(text: string): string {
 
 function show({ manifests, notices }: Imported, command: Command): void {
   print(yamlOf(manifests, (command.optsWithGlobals() as ConnectionFlags).namespace));
-  for (const notice of notices) tellProblem(notice);
+  for (const notice of notices) printProblem(notice);
 }
 
 function timeZoneOf(text: string): string {

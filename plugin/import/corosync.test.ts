@@ -99,7 +99,7 @@ test("the objects ask for the cluster that runs: after the consent, no further c
     agents: new Map(
       nodes.map(({ metadata }, index) => {
         const membership = { ringId: "3.8", quorate: true, members: [3, 20], nodeId: index === 0 ? 3 : 20 };
-        return [metadata.name, { sight: { state: "Alive" }, fenced: false, membership }];
+        return [metadata.name, { liveness: { state: "Alive" }, fenced: false, membership }];
       }),
     ),
     resolved: new Map(),

@@ -21,7 +21,7 @@ export interface Naming {
 
 /** A different name for each, in their order. One that is valid as it is goes before one that has to be changed, and else the earlier one. */
 export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (item: T) => Naming): Map<T, string> {
-  const wishes = all.map((item) => {
+  const candidates = all.map((item) => {
     const { wanted, fallback, suffix } = naming(item);
     const label = labelOf(wanted, maxLength) || fallback;
     return { item, label, suffix, isExact: label === wanted };
@@ -33,10 +33,10 @@ export function uniqueNames<T>(all: readonly T[], maxLength: number, naming: (it
     names.set(item, name);
     taken.add(name);
   };
-  for (const { item, label, isExact } of wishes) if (isExact) give(item, label);
-  for (const { item, label } of wishes) give(item, label);
+  for (const { item, label, isExact } of candidates) if (isExact) give(item, label);
+  for (const { item, label } of candidates) give(item, label);
   let count = 1;
-  for (const { item, label, suffix } of wishes) {
+  for (const { item, label, suffix } of candidates) {
     const ending = (end: string) => `${labelOf(label, maxLength - end.length - 1)}-${end}`;
     if (suffix !== undefined) give(item, ending(suffix));
     while (!names.has(item)) give(item, ending(String(++count)));

@@ -12,9 +12,9 @@ import {
   type Format,
   formatOption,
   print,
+  printProblem,
   repeated,
   show,
-  tellProblem,
   withConnection,
 } from "../shared/command-line.ts";
 import type { Connection, ConnectionFlags } from "../shared/connection.ts";
@@ -56,9 +56,9 @@ export function addInit(top: Command): void {
       const objects = objectsOf(connection.namespace, names, proposal);
       const items = [objects.namespace, objects.cluster, ...objects.nodes];
       show(flags, { apiVersion: "v1", kind: "List", items }, () => items.map((item) => dump(item)).join("---\n"));
-      for (const note of proposal.notes) tellProblem(`note: ${note}`);
+      for (const note of proposal.notes) printProblem(`note: ${note}`);
       const label = `kubectl label node ${names.join(" ")} ${CLUSTER_NAMESPACE_LABEL}=${connection.namespace}`;
-      if (flags.dryRun) return tellProblem(`After applying these objects, run: ${label}`);
+      if (flags.dryRun) return printProblem(`After applying these objects, run: ${label}`);
       if (!flags.yes) await confirm(`Create these objects, and assign ${names.join(", ")} to this cluster?`);
       await create(connection, objects);
       if (flags.wait) await waitForQuorum(connection, flags);
@@ -113,7 +113,7 @@ async function create({ client, namespace }: Connection, objects: Objects): Prom
     );
   await client.create(NAMESPACES, objects.namespace, options).catch(unlessThere);
   if (existing === undefined) await client.create(CLUSTERS, objects.cluster as Cluster, options);
-  else tellProblem(`note: Cluster ${namespace} exists, and is left as it is`);
+  else printProblem(`note: Cluster ${namespace} exists, and is left as it is`);
   for (const node of objects.nodes) await client.create(CLUSTER_NODES, node as never, options).catch(unlessThere);
   const labelled = { metadata: { labels: { [CLUSTER_NAMESPACE_LABEL]: namespace } } };
   for (const { metadata } of objects.nodes) await client.mergePatch(NODES, { name: metadata.name }, labelled, options);

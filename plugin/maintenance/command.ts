@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { CLUSTER_NODES, type DisarmMode } from "../../crds/index.ts";
-import { oneOf, print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { oneOf, print, printProblem, withConnection } from "../shared/command-line.ts";
 import type { Connection } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
@@ -29,7 +29,7 @@ export function addMaintenance(top: Command): void {
         print(`${await setMaintenance(client, namespace, node, on)}\n`);
         return flags.wait ? () => wait(node) : undefined;
       };
-      await forEachOf(nodes, setOne, tellProblem);
+      await forEachOf(nodes, setOne, printProblem);
     }),
   );
 }

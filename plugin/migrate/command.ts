@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { GUESTS } from "../../crds/index.ts";
-import { print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { print, printProblem, withConnection } from "../shared/command-line.ts";
 import { type Connection, durationOf } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
@@ -46,7 +46,7 @@ export function addMigrating(top: Command): void {
         const guests = await selectedNames(client, GUESTS, namespace, names.slice(0, -1), options);
         const target = names.at(-1) ?? "";
         const waiter = waiterOf(options);
-        await forEachOf(guests, (guest) => migrate(connection, guest, target, options, waiter), tellProblem);
+        await forEachOf(guests, (guest) => migrate(connection, guest, target, options, waiter), printProblem);
       }),
     );
   const cancelling = top
@@ -61,7 +61,7 @@ export function addMigrating(top: Command): void {
         print(`${await cancelMigrations(client, namespace, guest)}\n`);
         return flags.wait ? () => waitForCancelled(client, namespace, guest, waiter) : undefined;
       };
-      await forEachOf(await selectedNames(client, GUESTS, namespace, names, flags), cancel, tellProblem);
+      await forEachOf(await selectedNames(client, GUESTS, namespace, names, flags), cancel, printProblem);
     }),
   );
 }

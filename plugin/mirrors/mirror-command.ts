@@ -13,7 +13,7 @@ import { QuorateError } from "../../lib/errors.ts";
 import { mirrorReports, readMirroring } from "../reports/mirrors.ts";
 import { mirrorTable } from "../reports/show-mirrors.ts";
 import { findCluster, listIfServed } from "../shared/cluster-view.ts";
-import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "../shared/command-line.ts";
+import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, durationOf, objectName } from "../shared/connection.ts";
 import { notFound, usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
@@ -96,7 +96,7 @@ async function list({ client, namespace }: Connection, format: Format): Promise<
   for (const mirror of await listIfServed(client, MIRRORS, namespace)) {
     const { name } = mirror.metadata;
     const why = findCondition(mirror, "Ready")?.message ?? "it has not been reconciled yet";
-    if (!mirrors.some(({ mirrorName }) => mirrorName === name)) tellProblem(`Mirror ${name} has no guests: ${why}`);
+    if (!mirrors.some(({ mirrorName }) => mirrorName === name)) printProblem(`Mirror ${name} has no guests: ${why}`);
   }
 }
 
@@ -139,8 +139,8 @@ async function create(at: Connection, name: string, guests: readonly string[], f
   print(`Mirror ${name} created, with the peer ${peerName}\n`);
   const link = findCondition(items[peers.indexOf(peerName)], "Ready");
   if (link?.status !== "True")
-    tellProblem(`warning: ${peerName} is not connected; see kubectl quorate peer -n ${namespace}`);
-  if (known.size === 0) return tellProblem("warning: it selects no Guest yet");
+    printProblem(`warning: ${peerName} is not connected; see kubectl quorate peer -n ${namespace}`);
+  if (known.size === 0) return printProblem("warning: it selects no Guest yet");
   if (flags.wait) await followRun(at, mirror, flags);
 }
 

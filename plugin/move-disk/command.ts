@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { tellProblem, withConnection } from "../shared/command-line.ts";
+import { printProblem, withConnection } from "../shared/command-line.ts";
 import { objectName } from "../shared/connection.ts";
 import { usageError } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
@@ -26,7 +26,7 @@ export function addMoveDisk(top: Command): void {
       if ((volume === undefined) === (flags.from === undefined))
         throw usageError("give either a guest and its volume, or --from");
       if (flags.from === flags.to) throw usageError("--from and --to name the same storage");
-      await moveDisks(connection, { ...flags, guest, volume }, waiterOf(flags), tellProblem);
+      await moveDisks(connection, { ...flags, guest, volume }, waiterOf(flags), printProblem);
     }),
   );
 }

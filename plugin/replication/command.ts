@@ -4,7 +4,7 @@ import { ask, pointsOfCopy } from "../recovery-points/points.ts";
 import { jobReports, logReport } from "../reports/status.ts";
 import { runsInAgentLog } from "../shared/agent-log.ts";
 import { readCluster } from "../shared/cluster-view.ts";
-import { clock, type Format, formatOption, print, show, tellProblem, withConnection } from "../shared/command-line.ts";
+import { clock, type Format, formatOption, print, printProblem, show, withConnection } from "../shared/command-line.ts";
 import { type Connection, objectName } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
@@ -91,5 +91,5 @@ async function run(
     print(`${job}: run requested\n`);
     if (options.wait) await followJob(client, asked, "Asked", waiter);
   };
-  await forEachOf(jobs, runOne, tellProblem);
+  await forEachOf(jobs, runOne, printProblem);
 }

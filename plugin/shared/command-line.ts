@@ -83,6 +83,6 @@ export function print(text: string): void {
 }
 
 /** What went wrong for one of several objects. */
-export function tellProblem(problem: string): void {
+export function printProblem(problem: string): void {
   process.stderr.write(`${harmless(problem)}\n`);
 }

@@ -17,7 +17,7 @@ import {
 } from "../../crds/index.ts";
 import type { KubeApi } from "../../kube/index.ts";
 import { QuorateError } from "../../lib/errors.ts";
-import { print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { print, printProblem, withConnection } from "../shared/command-line.ts";
 import { notFound } from "../shared/failures.ts";
 import { examples } from "../shared/help.ts";
 import { addSelection, forEachOf, objectNames, type SelectionFlags, selectedNames } from "../shared/selection.ts";
@@ -55,7 +55,7 @@ export function addStarting(top: Command): void {
         await forEachOf(
           names.length > 0 ? names : await selectedGuests(client, namespace, flags),
           request,
-          tellProblem,
+          printProblem,
         );
       }),
     );

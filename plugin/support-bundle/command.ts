@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { clock, print, tellProblem, withConnection } from "../shared/command-line.ts";
+import { clock, print, printProblem, withConnection } from "../shared/command-line.ts";
 import { examples } from "../shared/help.ts";
 import { bundleName, writeBundle } from "./bundle-file.ts";
 import { collectBundle } from "./collect.ts";
@@ -17,7 +17,7 @@ export function addSupport(top: Command): void {
         const written = await writeBundle(files, options.output ?? bundleName(namespace, clock.wallMs()));
         const problems = files.find(({ path }) => path === "problems.txt")?.text ?? "";
         print(`${written}\n`);
-        if (problems !== "none\n") tellProblem(`not everything could be read:\n${problems.trimEnd()}`);
+        if (problems !== "none\n") printProblem(`not everything could be read:\n${problems.trimEnd()}`);
       }),
     );
 }

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { CLUSTER_NODES } from "../../crds/index.ts";
 import { ForbiddenError, PODS } from "../../kube/index.ts";
 import manifest from "../../package.json" with { type: "json" };
-import { type Format, formatOption, show, tellProblem } from "../shared/command-line.ts";
+import { type Format, formatOption, printProblem, show } from "../shared/command-line.ts";
 import { type Connection, connectTo } from "../shared/connection.ts";
 import { examples } from "../shared/help.ts";
 import { table } from "../shared/table.ts";
@@ -47,7 +47,7 @@ async function inCluster({ client, namespace }: Connection): Promise<Component[]
   const nodes = await client.list(CLUSTER_NODES, { namespace });
   const pods = await client.list(PODS, { labelSelector: CONTROLLERS }).catch((error: unknown) => {
     if (!(error instanceof ForbiddenError)) throw error;
-    tellProblem("warning: the version of the controllers needs the right to list pods in all namespaces");
+    printProblem("warning: the version of the controllers needs the right to list pods in all namespaces");
     return { items: [] };
   });
   return [
