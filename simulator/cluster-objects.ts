@@ -197,12 +197,12 @@ type DeclaredRule = Readonly<Record<string, unknown>>;
 function rulesOf(rules: readonly unknown[]): Declared[] {
   return (rules as readonly DeclaredRule[]).map((rule, i) => {
     const id = String(rule.id ?? `r${i + 1}`);
-    const spec: Spec<HARule> = { enabled: rule.disabled !== true, ...wishOf(id, rule) };
+    const spec: Spec<HARule> = { enabled: rule.disabled !== true, ...ruleSpec(id, rule) };
     return declare(HA_RULES, id, spec);
   });
 }
 
-function wishOf(id: string, rule: DeclaredRule): Omit<Spec<HARule>, "enabled"> {
+function ruleSpec(id: string, rule: DeclaredRule): Omit<Spec<HARule>, "enabled"> {
   const byLabel = rule.by_label === true;
   const guests = byLabel
     ? { guestSelector: { matchLabels: { [id]: "yes" } } }
@@ -233,10 +233,10 @@ function nodeLabels({ nodes, groups, rules }: Scenario, name: string): Record<st
 }
 
 /** The labels by which those rules and groups find an object that do not name it. */
-function labelsBy(wishes: readonly unknown[], valueIn: (wish: DeclaredRule) => string | undefined) {
-  const labels = (wishes as readonly DeclaredRule[]).flatMap((wish) => {
-    const value = wish.by_label === true ? valueIn(wish) : undefined;
-    return value === undefined ? [] : [[String(wish.id), value] as const];
+function labelsBy(declarations: readonly unknown[], valueIn: (declared: DeclaredRule) => string | undefined) {
+  const labels = (declarations as readonly DeclaredRule[]).flatMap((declared) => {
+    const value = declared.by_label === true ? valueIn(declared) : undefined;
+    return value === undefined ? [] : [[String(declared.id), value] as const];
   });
   return Object.fromEntries(labels);
 }

@@ -174,7 +174,7 @@ export class Corosync {
   }
 
   /** @param anew the token was lost: also where all are members as before, they are so in another ring */
-  #form(name: string, anew = false): void {
+  #form(name: string, force = false): void {
     const daemon = this.#daemons.get(name);
     if (daemon?.loaded === undefined || daemon.frozen) return;
     const members = this.#reached(name);
@@ -189,7 +189,7 @@ export class Corosync {
       const same = known.ringId === ringId && known.quorate === quorate && known.qdeviceVotes === qdeviceVotes;
       return same && known.members.join() === members.join();
     });
-    if (isFormed && !anew) return;
+    if (isFormed && !force) return;
     // A ring is formed by all of its members together.
     const formed = { quorate, members, ringId: this.#nextRing(), qdeviceVotes };
     for (const other of members) this.#daemon(other).membership = formed;

@@ -184,7 +184,7 @@ export class Invariants {
     this.#parts = parts;
     const { nodes, initialState } = parts.scenario;
     this.#mayFence = initialState !== undefined || Object.values(nodes).some((node) => node.joined && !node.power);
-    parts.recorder.onEvent = (event) => this.#look(event);
+    parts.recorder.onEvent = (event) => this.#check(event);
   }
 
   injected(op: Op): void {
@@ -279,7 +279,9 @@ export class Invariants {
       if (this.#wasUp.has(id) || this.#parts.lacksData(id) !== undefined) continue;
       const { state = "none", nodeName: node } = status ?? {};
       const shown = { state, node, nodes: this.#parts.guests.nodesOf(id) };
-      const because = this.#hasRoom(id) ? {} : { because: "its rules leave it no node as the others are placed" };
+      const because = this.#hasEligibleNode(id)
+        ? {}
+        : { because: "its rules leave it no node as the others are placed" };
       if (state !== "Error") this.violated("guest.not-running", id, { ...shown, ...because });
       else if (!this.#failed.has(id)) this.violated("guest.in-error", id, {});
     }
@@ -294,7 +296,7 @@ export class Invariants {
   }
 
   /** Some node is allowed for it, with all of them online and every other guest left where it is. */
-  #hasRoom(id: string): boolean {
+  #hasEligibleNode(id: string): boolean {
     const { scenario, api } = this.#parts;
     const declared = Object.keys(scenario.nodes);
     const nodes = declared.filter((name) => scenario.nodes[name]?.joined === true);
@@ -319,7 +321,7 @@ export class Invariants {
     );
   }
 
-  #look(event: SimEvent): void {
+  #check(event: SimEvent): void {
     const id = event.subject ?? "";
     if (FENCES.has(event.kind) && !this.#mayFence) this.violated("fence.without-cause", id, { by: event.kind });
     if (event.kind === "service.skipped") this.violated("decision.failed", id, { error: event.error });

@@ -80,7 +80,7 @@ export class LateFence {
   #rings = "";
   #ringsSince = 0;
   #isStale = true;
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #checkedAt = Number.NEGATIVE_INFINITY;
 
   constructor(world: WatchedWorld) {
     this.#world = world;
@@ -90,11 +90,11 @@ export class LateFence {
    * After each event. What only an operation changes is looked at right after it; the rest is counted (leaders, agents, boots, leases), so
    * that a change is seen soon enough, however short it was.
    */
-  look(): void {
+  check(): void {
     const { time } = this.#world;
-    if (!this.#isStale && time.now - this.#lookedAt < RESOLUTION) return;
+    if (!this.#isStale && time.now - this.#checkedAt < RESOLUTION) return;
     this.#isStale = false;
-    this.#lookedAt = time.now;
+    this.#checkedAt = time.now;
     this.#compare();
   }
 

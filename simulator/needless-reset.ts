@@ -23,17 +23,17 @@ export class NeedlessReset {
   readonly #wellSince = new Map<string, number>();
   /** By boot, the highest beat that its Lease has shown. */
   readonly #beats = new Map<string, number>();
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #checkedAt = Number.NEGATIVE_INFINITY;
 
   constructor(world: Watched) {
     this.#world = world;
   }
 
   /** After each event. */
-  look(): void {
+  check(): void {
     const { time, nodes } = this.#world;
-    if (time.now - this.#lookedAt < RESOLUTION) return;
-    this.#lookedAt = time.now;
+    if (time.now - this.#checkedAt < RESOLUTION) return;
+    this.#checkedAt = time.now;
     for (const host of nodes.values()) {
       if (!this.#isWell(host)) this.#wellSince.delete(host.name);
       else if (!this.#wellSince.has(host.name)) this.#wellSince.set(host.name, time.now);

@@ -7,7 +7,7 @@ export const REFERENCE_POLICY: CrmPolicy = {
   guardedGuestsOnly: false,
   takenLeaseKeepsNodeOut: false,
   cancelsFences: false,
-  lastWordStays: false,
+  lastReportStays: false,
   heedsWhatRuns: false,
   heedsBindings: false,
   movesLiveOnlyWhatRuns: false,

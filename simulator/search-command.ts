@@ -29,7 +29,7 @@ Exit: 0 nothing found, 1 a violation, 64 wrong use.
 /** Milliseconds. */
 const PROGRESS_EVERY = 5000;
 
-interface Wish {
+interface SearchRequest {
   readonly faults: number;
   readonly seed: number;
   readonly seconds: number;
@@ -40,21 +40,21 @@ interface Wish {
 
 export async function main(args: string[]): Promise<void> {
   try {
-    const wish = parse(args);
-    if (wish === undefined) return;
+    const request = parse(args);
+    if (request === undefined) return;
     const from = systemClock.elapsedMs();
     const result = await search({
-      seed: wish.seed,
-      faults: wish.faults,
-      seconds: wish.seconds,
-      ...(wish.kinds && { kinds: wish.kinds }),
-      ...(wish.defect === undefined ? {} : { defect: wish.defect }),
+      seed: request.seed,
+      faults: request.faults,
+      seconds: request.seconds,
+      ...(request.kinds && { kinds: request.kinds }),
+      ...(request.defect === undefined ? {} : { defect: request.defect }),
       onProgress: printer(from),
-      onViolation: (found) => process.stdout.write(`${report(found, wish)}shrinking it\n`),
+      onViolation: (found) => process.stdout.write(`${report(found, request)}shrinking it\n`),
     });
-    if (wish.kinds?.includes("sites")) process.stdout.write(overlapTable(result.overlaps));
-    if (result.found) process.stdout.write(report(result.found, wish));
-    process.stdout.write(closing(result, wish, systemClock.elapsedMs() - from));
+    if (request.kinds?.includes("sites")) process.stdout.write(overlapTable(result.overlaps));
+    if (result.found) process.stdout.write(report(result.found, request));
+    process.stdout.write(closing(result, request, systemClock.elapsedMs() - from));
     process.exitCode = result.found ? 1 : 0;
   } catch (thrown) {
     const error = classify(thrown);
@@ -65,7 +65,7 @@ export async function main(args: string[]): Promise<void> {
 }
 
 /** @returns undefined when only something about the command was asked. */
-function parse(args: string[]): Wish | undefined {
+function parse(args: string[]): SearchRequest | undefined {
   const { values } = parseArgs({
     args,
     options: {
@@ -118,14 +118,18 @@ function printer(from: number): (progress: Progress) => void {
   };
 }
 
-function report({ violation, scenario }: Found, { out }: Wish): string {
+function report({ violation, scenario }: Found, { out }: SearchRequest): string {
   mkdirSync(out, { recursive: true });
   const file = join(out, `${String(scenario.name)}-${violation.kind.replaceAll(".", "-")}.json`);
   writeFileSync(file, `${JSON.stringify(scenario, undefined, 2)}\n`);
   return `violation at ${violation.t} virtual s: ${violation.text}\nwritten as ${file}; look at it with: quorate simulate ${file} --timeline out.svg\n`;
 }
 
-function closing({ faults, worlds, found }: SearchResult, { seed, defect }: Wish, milliseconds: number): string {
+function closing(
+  { faults, worlds, found }: SearchResult,
+  { seed, defect }: SearchRequest,
+  milliseconds: number,
+): string {
   const planted = defect === undefined ? "" : ` with defect ${defect}`;
   const end = found
     ? `${found.violation.kind} in world ${found.index}${found.kind === "cluster" ? "" : ` with ${found.kind}`}`

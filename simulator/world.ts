@@ -50,7 +50,7 @@ import { cutPower, makeNode } from "./world-hosts.ts";
 const SETTLING = [20, 15, 10, 5];
 /** Seconds after the last fault: the first repair is done by then. */
 const WELL_AFTER = 25;
-const LOOK_AGAIN_MS = 5_000;
+const RECHECK_MS = 5_000;
 const WRITE_MS = 1_000;
 /** Operations that can make another replica of the controllers take over. Without them a standby would only cost time. */
 const NEEDS_STANDBY = /^(leader|coordinator|api|watches|release|namespace)\.|^store\.(?!reach)/;
@@ -253,8 +253,8 @@ export class World implements Stage {
 
   afterEvent(): void {
     this.invariants.afterEvent();
-    this.#lateFence.look();
-    this.#needlessReset.look();
+    this.#lateFence.check();
+    this.#needlessReset.check();
   }
 
   finish(): void {
@@ -320,12 +320,12 @@ export class World implements Stage {
     if (this.disks.migrations.operate(op)) return;
     if (![administer, mishap, operateOnDisks, operateOnProtection].some((operate) => operate(op, this)))
       befall(op, this);
-    this.dataRules.look();
+    this.dataRules.check();
   }
 
   #write(): void {
     this.disks.tick();
-    this.dataRules.look();
+    this.dataRules.check();
     this.#truth?.results.check();
     this.#truth?.standing.check();
     this.time.after(WRITE_MS, () => this.#write());
@@ -370,7 +370,7 @@ export class World implements Stage {
     if (isWell && wasWell) {
       this.invariants.settled();
       this.time.stop();
-    } else this.time.after(LOOK_AGAIN_MS, () => this.#endWhenWell(isWell));
+    } else this.time.after(RECHECK_MS, () => this.#endWhenWell(isWell));
   }
 
   /** Kills all processes, because the moment would never end while they write. */

@@ -87,8 +87,8 @@ export class DataRules implements DiskObserver {
   }
 
   /** Call it after each operation, and every second. */
-  look(): void {
-    this.health.look();
+  check(): void {
+    this.health.check();
     this.#requireCopies();
     for (const guest of this.#world.disks.writers.values()) {
       this.#requireRunning(guest);
@@ -113,7 +113,7 @@ export class DataRules implements DiskObserver {
 
   starts(guest: Writer, node: string): void {
     this.#ends.delete(guest);
-    this.health.look();
+    this.health.check();
     const { name, newest } = guest;
     const { content } = this.#world.disks.opened(name, node).startable(guest.volumes) ?? {};
     const lostMs = missingSpan(content, newest);

@@ -288,7 +288,7 @@ export class Disks {
   }
 
   /** A guest that writes to a full pool is paused. */
-  lacksRoom(name: string, node: string): boolean {
+  lacksSpace(name: string, node: string): boolean {
     return this.writers.has(name) && this.pool(node).state === "Full";
   }
 

@@ -13,7 +13,7 @@ export class Health {
   }
 
   /** Call it after each operation, and every second. */
-  look(): void {
+  check(): void {
     const { nodes, pods, disks, network, time } = this.#world;
     const note = (part: string, isWell: boolean, life = 0) => {
       if (!isWell || life !== this.#lives.get(part)) this.#faultAt.set(part, time.now);

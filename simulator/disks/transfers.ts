@@ -16,7 +16,7 @@ import type { PoolAccess } from "./pool-access.ts";
 
 const REQUEST_MS = 5;
 const STREAM_MS = 200;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** The timeouts of the real client. */
 const CONNECT_WITHIN_MS = 10_000;
 const SILENCE_MS = 30_000;
@@ -140,7 +140,7 @@ export class Transfers {
         const began = receiver.elapsedMs();
         const either = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
         const slowMs = () => (step.from !== undefined && this.slowWhenFull.has(node) ? undefined : this.slow.get(node));
-        for (let pause = STREAM_MS; receiver.elapsedMs() - began < (slowMs() ?? 1); pause = LOOK_MS) {
+        for (let pause = STREAM_MS; receiver.elapsedMs() - began < (slowMs() ?? 1); pause = POLL_MS) {
           if (slowMs() !== undefined) this.heldUpAt.set(pool.node, agent.time.now);
           await receiver.sleep(pause, either).catch(() => {
             throw new QuorateError("Aborted", `the transfer to node "${node}" was aborted`);

@@ -83,9 +83,9 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
   return {
     ...parts,
     // These look at the real machine.
-    machines: { look: async () => MACHINES, offer: simulated.hasProtection ? MACHINES : undefined },
-    media: { look: nothing, close: nothing },
-    sleep: { look: nothing },
+    machines: { observe: async () => MACHINES, offer: simulated.hasProtection ? MACHINES : undefined },
+    media: { reconcile: nothing, close: nothing },
+    sleep: { check: nothing },
     load: {
       measure: async () => ({ atMs: 0, host: undefined, guests: new Map() }),
       get usage() {
@@ -97,7 +97,7 @@ function simulatedParts(options: PartsOptions, host: HostParts, simulated: Simul
     // A world without volumes spares their watches.
     ...(disks.writers.size === 0 && {
       replication: { tick: () => undefined, serve: nothing, close: nothing, endpoint: undefined },
-      recoveryPoints: { look: nothing, close: nothing },
+      recoveryPoints: { reconcile: nothing, close: nothing },
     }),
   };
 }

@@ -86,7 +86,7 @@ export class GuestUnits implements GuestDriver {
       if (since === undefined) return { state: "Stopped", ...(all.hasPanicked(name, node) && { fault: PANICKED }) };
       const startedAt = this.#startTimes.get(since) ?? rfc3339(agent.wallMs() - (agent.time.now - since));
       this.#startTimes.set(since, startedAt);
-      return { state: "Running", startedAt, ...(this.#parts.disks.lacksRoom(name, node) && { fault: NO_SPACE }) };
+      return { state: "Running", startedAt, ...(this.#parts.disks.lacksSpace(name, node) && { fault: NO_SPACE }) };
     });
   }
 

@@ -19,7 +19,7 @@ export class KernelWatchdog implements WatchdogDevice {
   #timeoutMs = DEFAULT_SECONDS * 1000;
   #dueMs = 0;
   /** When the end is looked at next. */
-  #looksAtMs = Number.POSITIVE_INFINITY;
+  #checksAtMs = Number.POSITIVE_INFINITY;
   #isBroken = false;
   /** There is no such device any more. */
   isGone = false;
@@ -118,16 +118,16 @@ export class KernelWatchdog implements WatchdogDevice {
 
   #pet(): void {
     this.#dueMs = this.#time.now + this.#timeoutMs + GRANULARITY_MS;
-    if (this.#dueMs < this.#looksAtMs) this.#watch();
+    if (this.#dueMs < this.#checksAtMs) this.#watch();
   }
 
   /** A pet only moves the end, which is looked at when the old one comes; a shorter time-out is looked at sooner. */
   #watch(): void {
     const atMs = this.#dueMs;
-    this.#looksAtMs = atMs;
+    this.#checksAtMs = atMs;
     this.#time.at(atMs, () => {
-      if (this.#looksAtMs !== atMs) return;
-      this.#looksAtMs = Number.POSITIVE_INFINITY;
+      if (this.#checksAtMs !== atMs) return;
+      this.#checksAtMs = Number.POSITIVE_INFINITY;
       if (!this.#isActive) return;
       if (this.#dueMs > this.#time.now) this.#watch();
       else if (!this.#isBroken) this.#fires();
