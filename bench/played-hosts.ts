@@ -99,7 +99,7 @@ function startAgent(node: string): void {
   });
   every(TICK_MS, async () => {
     for (const { metadata } of own()) driver.started.add(metadata.name);
-    await watch.look();
+    await watch.observe();
     await watch.report();
   });
   every(TICK_MS, async () => runner.tick(stop.signal));

@@ -37,7 +37,7 @@ const isIn = (file: string, folder: string) => file.startsWith(`${folder}/`);
 /** Folders that only a checkout has. */
 const DEVELOPMENT = /^(e2e|bench|lab|image|packaging|tools)\//;
 const shipped = sources.filter(({ file }) => !isTest(file) && !DEVELOPMENT.test(file));
-const ROOMS_OF_THE_PROGRAM = [
+const PROGRAM_FOLDERS = [
   "agent",
   "controllers",
   "corosync",
@@ -56,7 +56,7 @@ describe("the rules of the house", () => {
       .filter(({ file }) => !isTest(file))
       .flatMap(({ file, imports }) =>
         imports
-          .filter(({ of }) => isPastTheDoor(file, of))
+          .filter(({ of }) => bypassesIndex(file, of))
           .map(({ of, line }) => `${file}:${line} imports ${of}, which is behind ${dirname(of)}/index.ts`),
       );
     assert.deepEqual(past, []);
@@ -66,82 +66,83 @@ describe("the rules of the house", () => {
     assert.deepEqual(circles(new Map(shipped.map(({ file, imports }) => [file, imports.map(({ of }) => of)]))), []);
   });
 
-  const mayTouch: readonly { readonly room: string; readonly only: readonly RegExp[]; readonly because: string }[] = [
-    {
-      room: "crds",
-      only: [
-        /^crds\//,
-        /^kube\/index\.ts$/,
-        /^lib\/(errors|named)\.ts$/,
-        /^node:(fs|path)$/,
-        /^(js-yaml|json-schema-to-typescript)$/,
-      ],
-      because: "the API is what all others read; of kube/ it has the shape of an object",
-    },
-    {
-      room: "kube",
-      only: [
-        /^kube\//,
-        /^crds\/index\.ts$/,
-        /^lib\/(backoff|errors|clock|live-set|log|named)\.ts$/,
-        /^node:/,
-        /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
-      ],
-      because: "it knows the Kubernetes API, and nothing of what is decided",
-    },
-    {
-      room: "controllers/ha/step",
-      only: [/^controllers\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(backoff|errors|named)\.ts$/],
-      because: "a decision is a function of plain data",
-    },
-    {
-      room: "corosync/conf",
-      only: [/^corosync\/conf\//, /^lib\/errors\.ts$/],
-      because: "a text is read and written the same everywhere",
-    },
-    {
-      room: "relay",
-      only: [/^relay\//, /^kube\/index\.ts$/, /^lib\/(errors|log)\.ts$/, /^node:/, /^ws$/],
-      because: "it carries bytes, and knows no object",
-    },
-    { room: "timeline", only: [/^timeline\//], because: "it draws what it is given" },
-    {
-      room: "agent/ha/step",
-      only: [/^agent\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
-      because: "a decision is a function of plain data",
-    },
-    {
-      room: "keeper",
-      only: [/^keeper\//, /^lib\/(clock|log|errors)\.ts$/, /^node:/, /^koffi$/, /^pino$/],
-      because: "what ends a host must not depend on what breaks more often than it",
-    },
-    {
-      room: "controllers",
-      only: [
-        /^controllers\//,
-        /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
-        /^lib\/(backoff|errors|clock|live-set|log|named|schedule\/index)\.ts$/,
-        /^node:/,
-        /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
-      ],
-      because: "controllers know hosts by what these write",
-    },
-    {
-      room: "agent",
-      only: [
-        /^agent\//,
-        /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
-        /^lib\/(errors|clock|log|named|networks)\.ts$/,
-        /^node:/,
-        /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
-      ],
-      because: "agents know controllers by what these write",
-    },
-  ];
-  for (const { room, only, because } of mayTouch) {
-    it(`${room}/ imports only what it may: ${because}`, () => {
+  const mayImport: readonly { readonly folder: string; readonly only: readonly RegExp[]; readonly because: string }[] =
+    [
+      {
+        folder: "crds",
+        only: [
+          /^crds\//,
+          /^kube\/index\.ts$/,
+          /^lib\/(errors|named)\.ts$/,
+          /^node:(fs|path)$/,
+          /^(js-yaml|json-schema-to-typescript)$/,
+        ],
+        because: "the API is what all others read; of kube/ it has the shape of an object",
+      },
+      {
+        folder: "kube",
+        only: [
+          /^kube\//,
+          /^crds\/index\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named)\.ts$/,
+          /^node:/,
+          /^(@kubernetes\/client-node(\/dist\/config\.js)?|js-yaml|prom-client\/lib\/\w+\.js|ws)$/,
+        ],
+        because: "it knows the Kubernetes API, and nothing of what is decided",
+      },
+      {
+        folder: "controllers/ha/step",
+        only: [/^controllers\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(backoff|errors|named)\.ts$/],
+        because: "a decision is a function of plain data",
+      },
+      {
+        folder: "corosync/conf",
+        only: [/^corosync\/conf\//, /^lib\/errors\.ts$/],
+        because: "a text is read and written the same everywhere",
+      },
+      {
+        folder: "relay",
+        only: [/^relay\//, /^kube\/index\.ts$/, /^lib\/(errors|log)\.ts$/, /^node:/, /^ws$/],
+        because: "it carries bytes, and knows no object",
+      },
+      { folder: "timeline", only: [/^timeline\//], because: "it draws what it is given" },
+      {
+        folder: "agent/ha/step",
+        only: [/^agent\/ha\/step\//, /^crds\/index\.ts$/, /^lib\/(errors|named)\.ts$/],
+        because: "a decision is a function of plain data",
+      },
+      {
+        folder: "keeper",
+        only: [/^keeper\//, /^lib\/(clock|log|errors)\.ts$/, /^node:/, /^koffi$/, /^pino$/],
+        because: "what ends a host must not depend on what breaks more often than it",
+      },
+      {
+        folder: "controllers",
+        only: [
+          /^controllers\//,
+          /^(crds|kube|corosync\/(conf|key))\/index\.ts$/,
+          /^lib\/(backoff|errors|clock|live-set|log|named|schedule\/index)\.ts$/,
+          /^node:/,
+          /^(@peculiar\/x509|asn1js|ipaddr\.js|pkijs|reflect-metadata)$/,
+        ],
+        because: "controllers know hosts by what these write",
+      },
+      {
+        folder: "agent",
+        only: [
+          /^agent\//,
+          /^(crds|kube|keeper|relay|corosync\/(conf|key))\/index\.ts$/,
+          /^lib\/(errors|clock|log|named|networks)\.ts$/,
+          /^node:/,
+          /^(@peculiar\/x509|ajv|fast-xml-parser|koffi|reflect-metadata)$/,
+        ],
+        because: "agents know controllers by what these write",
+      },
+    ];
+  for (const { folder, only, because } of mayImport) {
+    it(`${folder}/ imports only what it may: ${because}`, () => {
       const others = shipped
-        .filter(({ file }) => isIn(file, room))
+        .filter(({ file }) => isIn(file, folder))
         .flatMap(({ file, imports }) =>
           imports.filter(({ of }) => !only.some((may) => may.test(of))).map(({ of, line }) => `${file}:${line} ${of}`),
         );
@@ -244,7 +245,7 @@ describe("the rules of the house", () => {
 
   it("a function has at most 70 lines", () => {
     const long = shipped
-      .filter(({ file }) => ROOMS_OF_THE_PROGRAM.some((room) => isIn(file, room)))
+      .filter(({ file }) => PROGRAM_FOLDERS.some((folder) => isIn(file, folder)))
       .flatMap(({ file, functions }) =>
         functions.filter(({ lines }) => lines > 70).map(({ name, line, lines }) => `${file}:${line} ${name}: ${lines}`),
       );
@@ -268,7 +269,7 @@ describe("the rules of the house", () => {
 });
 
 /** Whether the import bypasses the index.ts of another folder. Tests and their doubles may do that. */
-function isPastTheDoor(file: string, of: string): boolean {
+function bypassesIndex(file: string, of: string): boolean {
   if (!of.includes("/") || isTest(of) || dirname(of) === dirname(file)) return false;
   // A folder within a folder may use the files around it.
   if (isIn(file, dirname(of))) return false;

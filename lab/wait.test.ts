@@ -16,10 +16,10 @@ function sleepingClock(): Clock {
 }
 
 test("gives back what the condition found, looking again until it did", async () => {
-  let looks = 0;
-  const look = () => (++looks === 3 ? "found" : undefined);
-  assert.equal(await waitFor(look, 1000, "something", { clock: sleepingClock() }), "found");
-  assert.equal(looks, 3);
+  let polls = 0;
+  const poll = () => (++polls === 3 ? "found" : undefined);
+  assert.equal(await waitFor(poll, 1000, "something", { clock: sleepingClock() }), "found");
+  assert.equal(polls, 3);
 });
 
 test("after the deadline the error says what was waited for and why the last look failed", async () => {
@@ -34,8 +34,8 @@ test("after the deadline the error says what was waited for and why the last loo
 
 test("looks once more after the last sleep, so that what happens just in time counts", async () => {
   const clock = sleepingClock();
-  const look = () => clock.elapsedMs() >= 500;
-  assert.equal(await waitFor(look, 500, "the end", { clock, intervalMs: 250 }), true);
+  const poll = () => clock.elapsedMs() >= 500;
+  assert.equal(await waitFor(poll, 500, "the end", { clock, intervalMs: 250 }), true);
 });
 
 test("with ignoreErrors false the first error ends the wait", async () => {

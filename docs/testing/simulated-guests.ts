@@ -12,7 +12,7 @@ import { classify } from "../../lib/errors.ts";
 
 /** Of Conflict and the like: the next look sees what is. */
 const PASSES = new Set(["transient"]);
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 
 /** Guests and copies that exist only in the API: each command is obeyed at once, and each run succeeds. */
 export class SimulatedGuests {
@@ -42,7 +42,7 @@ export class SimulatedGuests {
       } catch (error) {
         if (!PASSES.has(classify(error).class)) throw error;
       }
-      await systemClock.sleep(LOOK_EVERY_MS, signal).catch(() => undefined);
+      await systemClock.sleep(POLL_MS, signal).catch(() => undefined);
     }
   }
 

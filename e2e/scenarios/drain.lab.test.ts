@@ -48,9 +48,9 @@ describe("hosts are drained, rebooted and balanced without downtime", { skip: wh
 
   /** One request after the other, each on a new connection. None may fail. The server does not survive a restart of the guest. */
   async function underRequests(what: string, work: () => Promise<void>): Promise<void> {
-    const seen = { answers: 0, slowestMs: 0, failures: [] as string[], goesOn: true };
+    const seen = { answers: 0, slowestMs: 0, failures: [] as string[], continues: true };
     const client = (async () => {
-      while (seen.goesOn) {
+      while (seen.continues) {
         const began = systemClock.elapsedMs();
         try {
           const { stdout } = await lab.run("busybox", ["wget", "-q", "-Y", "off", "-O", "-", url], {
@@ -68,7 +68,7 @@ describe("hosts are drained, rebooted and balanced without downtime", { skip: wh
     try {
       await work();
     } finally {
-      seen.goesOn = false;
+      seen.continues = false;
       await client;
       console.log(`${what}: ${seen.answers} answers, ${seen.failures.length} failures, slowest ${seen.slowestMs} ms`);
     }
@@ -100,7 +100,7 @@ describe("hosts are drained, rebooted and balanced without downtime", { skip: wh
     await installed.patch("cluster", "lab", { ha: { scheduler: { mode: "Dynamic", autoRebalance: {} } } });
 
     const places: string[] = [];
-    const look = async () => {
+    const poll = async () => {
       const hosts = (
         await installed.kubectl(["get", "guests", ...guests, "-o", "jsonpath={..status.nodeName}"])
       ).trim();
@@ -109,10 +109,10 @@ describe("hosts are drained, rebooted and balanced without downtime", { skip: wh
       return new Set(hosts.split(" ")).size === 3;
     };
     try {
-      await waitFor(look, BOOT_MS, "one guest on each host", SLOWLY);
-      for (let looks = 0; looks < 30; looks += 1) {
+      await waitFor(poll, BOOT_MS, "one guest on each host", SLOWLY);
+      for (let polls = 0; polls < 30; polls += 1) {
         await timePasses(4_000, "the scheduler has twice the time in which it would choose another move");
-        await look();
+        await poll();
       }
     } finally {
       for (const name of HOSTS) console.log(name, JSON.stringify((await installed.node(name)).status?.usage));

@@ -78,9 +78,9 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
     const { lab, installed } = scene();
     const names = lab.hosts.slice(from, to).map(({ name }) => name);
     const unfit = Object.entries(UNFIT).filter(([name]) => names.includes(name));
-    const look = () => Promise.all(unfit.map(([name]) => corosyncOf(lab.host(name))));
+    const poll = () => Promise.all(unfit.map(([name]) => corosyncOf(lab.host(name))));
     for (const [name, { spoil }] of unfit) await spoil(lab.host(name));
-    const before = await look();
+    const before = await poll();
     await installed.addNodes(names);
     for (const [name, { check }] of unfit) {
       const failed = async () =>
@@ -90,7 +90,7 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
       await waitFor(failed, 60_000, `${check} of ${name} to fail`, { intervalMs: 1_000 });
     }
     await systemClock.sleep(REFUSED_MS);
-    assert.deepEqual(await look(), before);
+    assert.deepEqual(await poll(), before);
     for (const [name, { mend }] of unfit) await mend(lab.host(name));
     const timeline = new Timeline(`${from} hosts become ${to}`);
     for (const host of first()) await untilVotes(host, to, 300_000);
@@ -161,8 +161,8 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
 
 /** What Quorate would change of a host's corosync, and whether it runs. */
 function corosyncOf(host: LabHost): Promise<string> {
-  const look = `sha256sum ${CONF} ${KEY} 2>&1; systemctl is-active corosync; systemctl is-enabled corosync`;
-  return host.output("sh", ["-c", look], { exitCodes: [0, 1, 3] });
+  const poll = `sha256sum ${CONF} ${KEY} 2>&1; systemctl is-active corosync; systemctl is-enabled corosync`;
+  return host.output("sh", ["-c", poll], { exitCodes: [0, 1, 3] });
 }
 
 async function startAnotherCluster(host: LabHost): Promise<void> {

@@ -17,11 +17,11 @@ describe("hosts whose corosync was set up by hand", { skip }, () => {
     const { lab, installed } = scene();
     await startCorosync(lab);
     for (const host of lab.hosts) await untilVotes(host, 3);
-    const look = () =>
+    const poll = () =>
       Promise.all(
         lab.hosts.flatMap((host) => [host.output("pidof", ["corosync"]), quorumLosses(host), maxMessages(host)]),
       );
-    const before = await look();
+    const before = await poll();
 
     await lab.kubectl(["create", "namespace", NAMESPACE]);
     await lab.kubectl(["label", "node", "--all", `quorate.dev/cluster-namespace=${NAMESPACE}`]);
@@ -35,7 +35,7 @@ describe("hosts whose corosync was set up by hand", { skip }, () => {
     await until("condition=Ready");
 
     for (const host of lab.hosts) await host.run("grep", ["Written by Quorate", "/etc/corosync/corosync.conf"]);
-    assert.deepEqual(await look(), before);
+    assert.deepEqual(await poll(), before);
   });
 
   it("give their tuning up when they are told to", async () => {

@@ -41,7 +41,7 @@ export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void
   const signal = (name: "SIGSTOP" | "SIGCONT", ...of: number[]) => {
     for (const pid of of) if (isAgent(pid)) process.kill(pid, name);
   };
-  const goOn = () => signal("SIGCONT", pids.source, pids.target);
+  const resume = () => signal("SIGCONT", pids.source, pids.target);
   const isLong = phase === "Disks" || phase === "Memory";
   const [writer, count] = isLong ? (["source", undefined] as const) : MARK_OF[phase];
   const temporary = new Set<string>();
@@ -57,9 +57,9 @@ export async function haltAt(phase: Phase, ends: Ends, begin: () => Promise<void
     await begin();
     await waitFor(() => isWritten, PATIENCE_MS, `the mark of ${phase}`, { intervalMs: 20 });
     signal("SIGSTOP", pids.source, pids.target);
-    return { [Symbol.dispose]: goOn };
+    return { [Symbol.dispose]: resume };
   } catch (error) {
-    goOn();
+    resume();
     throw error;
   } finally {
     watcher.close();

@@ -15,14 +15,14 @@ export function neverTwo({ lab, watch }: Scene): void {
 export async function undisturbed(scene: Scene, names: readonly string[], work: () => Promise<void>): Promise<void> {
   const { lab, installed } = scene;
   const host = await hostOf(installed);
-  const look = async () => ({
+  const poll = async () => ({
     quorumLosses: await Promise.all(names.map((name) => quorumLosses(lab.host(name)))),
     guest: await processOf(host),
     resets: lab.hosts.map((each) => each.watchdogEvents().filter(({ event }) => event === "expired").length),
   });
-  const before = await look();
+  const before = await poll();
   await work();
-  assert.deepEqual(await look(), before);
+  assert.deepEqual(await poll(), before);
   neverTwo(scene);
 }
 

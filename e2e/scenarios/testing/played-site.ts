@@ -147,7 +147,7 @@ export class PlayedHost {
     const idOf = (name: string) => caches.node(name)?.status?.nodeId ?? 0;
     const members = () => this.#site.hosts.filter(({ isOn }) => isOn).map(({ name }) => idOf(name));
     const ring = () => ({ ringId: `1.${members().join("")}`, quorate: true, nodeId: idOf(node) });
-    const idle = { look: nothing, follow: nothing, close: () => {} };
+    const idle = { observe: nothing, reconcile: nothing, check: nothing, follow: nothing, close: () => {} };
     const host = {
       caches,
       events: new EventRecorder({ client, controller: "quorate.dev/agent", instance: node, clock, log }),
