@@ -98,8 +98,8 @@ export function planNamespace(
   releaseNamespace: string,
 ): Plan<Memory, MembershipFacts> {
   const { namespace, clusters, nodes, config } = snapshot;
-  const livenesses = [...snapshot.agents().values()].map(({ liveness }) => liveness);
-  const known = JSON.stringify([now.changes, livenesses]);
+  const agentStates = [...snapshot.agents().values()].map(({ liveness }) => liveness);
+  const known = JSON.stringify([now.changes, agentStates]);
   if (before !== undefined && holds(before.rest, known, now.elapsedMs))
     return { work: NOTHING, memory: before, requeueAfterMs: REQUEUE_MS };
   const label = labelWork(snapshot);
