@@ -49,7 +49,7 @@ test("a second agent of a host says who is there and begins nothing; it begins w
   }
 });
 
-test("an agent looks for guests that stand still, though no API server answers", {
+test("an agent detects hung guests even when no API server answers", {
   skip,
   timeout: 60_000,
 }, async (t) => {

@@ -158,7 +158,7 @@ describe("asking corosync over one connection", () => {
     assert.equal(new FrozenCorosync().view.reply.state, "Unknown");
   });
 
-  test("a reading of the maps that hangs is waited for, not begun anew", async () => {
+  test("a hanging read of the maps is awaited, not restarted", async () => {
     let begun = 0;
     const hanging = Promise.withResolvers<string>();
     const read = cmapReader(() => {

@@ -14,7 +14,7 @@ const TOKEN_MS = 3000;
 const SOCKET = "/run/keeper.sock";
 
 /** Keepers of two hosts, on a ring of three real corosyncs. */
-describe("who hears whom", { skip: ringUnavailable() }, () => {
+describe("which hosts reach each other", { skip: ringUnavailable() }, () => {
   let ring: Ring;
   const keepers: ChildProcess[] = [];
 
@@ -73,7 +73,7 @@ describe("who hears whom", { skip: ringUnavailable() }, () => {
     await until("n2 hears it", async () => silenceOf(await ask(1), 1) < 1500);
   });
 
-  test("a keeper announces a boot without an agent, until it hears of a renewed Lease", async () => {
+  test("a keeper announces a boot without an agent, until it is notified of a renewed Lease", async () => {
     const vacant = async () => (await ask(1))?.vacant?.toSorted().join();
     await until("n2 sees both keepers announce", async () => (await vacant()) === "1,2");
     const first = new KeeperClient(ring.nodes[0]?.host.path(SOCKET) ?? "");

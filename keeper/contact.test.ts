@@ -29,7 +29,7 @@ const word = (votes: readonly number[], change: Partial<QuorumState> = {}): Quor
   };
 };
 
-test("an answer shows that the peer heard a ping that is at most the time-out older than the reading before", () => {
+test("an answer shows that the peer received a ping that is at most the time-out older than the reading before", () => {
   const contacts = heard([[5, 5]], [[5, 5]], [[6, 6]]);
   assert.ok(isInTouch(contacts, word([1, 1]), 1 * SECOND - WITHIN));
   assert.ok(!isInTouch(contacts, word([1, 1]), 1 * SECOND - WITHIN + 1));
@@ -42,7 +42,7 @@ test("what was counted before the first reading shows nothing, and neither do co
   assert.ok(!isInTouch(undefined, word([1, 1]), -1e9));
 });
 
-test("members with as many votes as the quorum needs must hear this host", () => {
+test("members with as many votes as the quorum needs must reach this host", () => {
   const one = heard(
     [
       [1, 1],
@@ -58,7 +58,7 @@ test("members with as many votes as the quorum needs must hear this host", () =>
   assert.ok(!isInTouch(one, word([1, 1, 1, 1, 1]), -WITHIN), "2 of 5 nodes");
 });
 
-test("a quorum device counts as corosync has it, and where corosync takes less than it needs, all members must hear", () => {
+test("a quorum device counts as corosync has it, and where corosync takes less than it needs, all members must reach this host", () => {
   const votes = { expected: 3, highestExpected: 3, total: 2, needed: 2 };
   assert.ok(isInTouch(undefined, word([1], { qdeviceVotes: 1, votes }), 0));
   assert.ok(!isInTouch(undefined, word([1], { qdeviceVotes: 0, votes }), 0));

@@ -145,7 +145,7 @@ describe("a device that is only a file", () => {
     };
   }
 
-  test("a pretimeout is turned off, and one that stays is known", async () => {
+  test("a pretimeout is disabled, and one that stays is known", async () => {
     for (const fixed of [false, true])
       await written(() => {
         const open = watchdogDevice(fifo, sysfs, driver("HPE", { timeout: 30, pretimeout: 9 }, fixed)).open();

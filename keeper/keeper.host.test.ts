@@ -187,7 +187,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     if (LONG) assert.ok(tookMs > 3 * POLL_MS && tookMs < 10 * POLL_MS, `5 pets in ${tookMs} ms`);
   });
 
-  test("killed with -9 and started again it goes on by itself", async () => {
+  test("killed with -9 and restarted, it resumes by itself", async () => {
     await kill("SIGKILL");
     await silentFor(1000);
     start();
@@ -240,7 +240,7 @@ describe("the keeper's process", { skip: ringUnavailable() }, () => {
     await petted(1);
   });
 
-  test("disarms with the magic letter as the last word", async () => {
+  test("disarms with the magic character as the last write", async () => {
     await client().disarm();
     assert.match(written(), /^\.*V$/);
     assert.equal((await state()).armed, false);

@@ -285,7 +285,7 @@ describe("disarm", () => {
     assert.equal(world.device.isActive, true);
   });
 
-  test("whose word cannot be written leaves it armed", async () => {
+  test("whose magic character cannot be written leaves it armed", async () => {
     const world = await new World().armed();
     world.diskFails = "write";
     refused(await world.ask("disarm"), "StateNotWritten");
@@ -319,7 +319,7 @@ describe("disarm", () => {
 });
 
 describe("expire", () => {
-  test("ends petting for good, whatever corosync says", async () => {
+  test("stops petting permanently, whatever corosync reports", async () => {
     const world = await new World().armed();
     assert.equal((await world.ask("expire")).ok, true);
     assert.equal(world.disk?.expiring, true);
@@ -357,7 +357,7 @@ describe("expire", () => {
 });
 
 describe("a keeper that is started", () => {
-  test("while armed goes on where the other was: no pet by dying or starting, the first with its own proof", async () => {
+  test("while armed resumes where its predecessor was: no pet on exit or start, and the first only with its own proof", async () => {
     const world = await new World().armed();
     await world.tick();
     const pings = await world.pingsOf(() => {
@@ -436,7 +436,7 @@ describe("a keeper that is started", () => {
     assert.equal(world.device.isActive, false);
   });
 
-  test("whose state somebody removed while the device had failed and was given up is armed as long as the device counts", async () => {
+  test("whose state somebody removed while the device had failed and was closed is armed as long as the device counts", async () => {
     const world = await new World().armed();
     world.device.petFails = Object.assign(new Error("ENODEV"), { code: "ENODEV" });
     await world.tick();
@@ -508,7 +508,7 @@ describe("a keeper that is started", () => {
 describe("a host without quorum whose Lease is renewed", () => {
   const byLease = () => new World({ leaseMaxAgeMilliseconds: 4000 }).armed();
 
-  test("is petted while the last renewal was sent at most F_L ago, however late the keeper hears of it", async () => {
+  test("is petted while the last renewal was sent at most F_L ago, however late the keeper is notified", async () => {
     const world = await byLease();
     world.corosync = no;
     await world.renew(1000);
@@ -522,7 +522,7 @@ describe("a host without quorum whose Lease is renewed", () => {
     assert.deepEqual(await world.pingsOf(() => world.tick()), [], "the word came too late");
   });
 
-  test("goes on when quorum is back after a long time, and when its keeper was restarted meanwhile", async () => {
+  test("continues when quorum is back after a long time, and when its keeper was restarted meanwhile", async () => {
     for (const restarts of [false, true]) {
       const world = await byLease();
       world.corosync = no;

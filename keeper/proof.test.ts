@@ -30,18 +30,18 @@ describe("a proof", () => {
     ]);
   });
 
-  test("is none after a silence beyond the token time-out, until it has gone on for the settle time", () => {
+  test("is absent after a silence beyond the token time-out, until corosync has answered for the settle time", () => {
     assert.deepEqual(proving(at(0), at(2980)), [true, true], "exactly the token time-out");
     assert.deepEqual(proving(at(0), at(2981), at(5000), at(7000), at(7001)), [true, false, false, false, true]);
   });
 
-  test("is none by a question that waited for a corosync that slept: it settles from the answer on", () => {
+  test("is not given by a query that waited for a suspended corosync: it settles from the answer on", () => {
     const slow = (askedAtMs: number, answeredAtMs: number) => ({ ...at(askedAtMs), answeredAtMs });
     const answers = [at(0), slow(500, 10_000), slow(10_050, 11_700), at(13_000), at(15_699), at(15_700)];
     assert.deepEqual(proving(...answers), [true, false, false, false, false, true]);
   });
 
-  test("is none the better for late answers, and no silence either", () => {
+  test("is not improved by late answers, which do not count as silence either", () => {
     const late = (askedAtMs: number) => ({ ...at(askedAtMs), answeredAtMs: askedAtMs + 1450 });
     assert.deepEqual(proving(at(0), late(500), late(2000), late(3500), at(5000)), [true, true, true, true, true]);
   });
@@ -56,7 +56,7 @@ describe("a proof", () => {
     ]);
   });
 
-  test("is none when the new ring has no quorum, and then believed as usual", () => {
+  test("is absent when the new ring has no quorum, and then accepted as usual", () => {
     assert.deepEqual(proving(at(0), at(8000), at(8500, "3.5", false), at(9000, "3.5", false), at(9500, "1.9")), [
       true,
       false,
@@ -66,7 +66,7 @@ describe("a proof", () => {
     ]);
   });
 
-  test("settles anew after each silence", () => {
+  test("settles again after each silence", () => {
     assert.deepEqual(proving(at(0), at(4000), at(6000), at(10_000), at(12_000), at(14_020)), [
       true,
       false,
@@ -77,7 +77,7 @@ describe("a proof", () => {
     ]);
   });
 
-  test("is none at first when it is not known what was before", () => {
+  test("is absent at first when the earlier state is unknown", () => {
     const unknown = { askedAtMs: Number.NEGATIVE_INFINITY, ringId: undefined };
     assert.equal(judge(unknown, at(0), limits).proves, false);
   });

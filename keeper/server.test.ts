@@ -124,7 +124,7 @@ describe("the keeper's socket", () => {
 });
 
 describe("the client", () => {
-  test("asks all over one connection that is kept; an order has its own, and a keeper that was started anew is found", async () => {
+  test("asks all over one connection that is kept; an order has its own, and a keeper that was restarted is found", async () => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-keeper-client-"));
     const path = join(folder, "sock");
     const connections: Socket[] = [];

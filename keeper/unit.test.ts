@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { keeperUnit, UNIT_NAME } from "./unit.ts";
 
-test("words of the command that mean something to systemd are quoted", () => {
+test("arguments that are special to systemd are quoted", () => {
   const unit = keeperUnit(["/a b/node", "50%", "$HOME", 'say "x"\\']);
   assert.match(unit, /^ExecStart="\/a b\/node" "50%%" "\$\$HOME" "say \\"x\\"\\\\"$/m);
 });

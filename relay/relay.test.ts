@@ -47,7 +47,7 @@ test("the token alone, which the relay knows, opens no tunnel", async (t) => {
   await assert.rejects(accepted, /handshake/);
 });
 
-test("a key that is none is refused", () => {
+test("an invalid key is refused", () => {
   for (const key of ["x", "A".repeat(43)]) assert.throws(() => sessionKey().secretWith(key), /no X25519 key/);
 });
 

@@ -43,7 +43,7 @@ describe("a host", () => {
     );
   });
 
-  it("goes on with the cluster that it serves when its label is taken away or changed", () => {
+  it("keeps serving its cluster when its label is removed or changed", () => {
     assert.equal(assign({ held: ["lab"] }).serves, "lab");
     assert.equal(assign({ namespaces: ["lab", "other"], given: "other", held: ["lab"] }).serves, "lab");
   });

@@ -28,7 +28,7 @@ Flags: Quorate
          1          1 10.9.0.1 (local)
 `;
 
-describe("what corosync says, as the agent hears it", () => {
+describe("the state of corosync, as the agent observes it", () => {
   let host: FakeHost;
   let server: Server | undefined;
   let now = 0;
@@ -58,7 +58,7 @@ describe("what corosync says, as the agent hears it", () => {
   };
   const ask = (source = sourceOf()) => source.quorum({ timeoutMs: 1000 });
 
-  it("is the keeper's word with its age, and no command runs", async () => {
+  it("is the keeper's report with its age, and no command runs", async () => {
     await keeperSays({ ok: true, state: "Running", ageMs: 420, quorum: WORD });
     assert.deepEqual(await ask(), { quorum: { state: "Running", ...WORD }, ageMs: 420 });
     const maps = await sourceOf().maps({ timeoutMs: 1000 });
@@ -66,7 +66,7 @@ describe("what corosync says, as the agent hears it", () => {
     assert.deepEqual(host.commands, []);
   });
 
-  it("is silence, or that there is none, where the keeper says so", async () => {
+  it("is unresponsive or absent when the keeper reports that", async () => {
     for (const state of ["Unresponsive", "Stopped"] as const) {
       await keeperSays({ ok: true, state, ageMs: 1400, message: "no answer" });
       assert.deepEqual(await ask(), { quorum: { state, message: "no answer" }, ageMs: 1400 });

@@ -105,7 +105,7 @@ describe("a ring of real corosyncs", { skip: ringUnavailable() }, () => {
     await until("n1 sees link 0 to n3 up", async () => (await linkToN3(0)) === true);
   });
 
-  test("two hosts that do not hear each other say so of each other, and the third reaches both", async () => {
+  test("two hosts that cannot reach each other both report it, and the third reaches both", async () => {
     const routes = async (verb: "add" | "delete") => {
       for (const l of [0, 1])
         await n1.host.run("ip", ["route", verb, "blackhole", `10.9.${l}.3`], { timeoutMs: TIMEOUT_MS });

@@ -64,7 +64,7 @@ describe("a corosync.conf that Quorate did not write", () => {
     }
   });
 
-  test("is replaced when a person gave that cluster up, and file and key are kept for good", async () => {
+  test("is replaced when a user has abandoned that cluster, and file and key are kept permanently", async () => {
     using host = await hostWith(text("names-as-addresses"));
     await applyConfig(host, { ...wanted, replacesForeign: true });
     assert.equal(await read(host, CONF_PATH), sampleConf(1));
@@ -132,7 +132,7 @@ test("a host that was in no cluster gets its first configuration; the key that i
   }
 });
 
-test("a file of Quorate that was damaged is written anew, but the key of a member is not replaced", async () => {
+test("a file of Quorate that was damaged is rewritten, but the key of a member is not replaced", async () => {
   using host = await hostWith(sampleConf(1).slice(0, 300));
   await assert.rejects(applyConfig(host, wanted), { reason: "AuthKeyInUse" });
   await applyConfig(host, { ...wanted, authkey: THEIR_KEY });

@@ -40,7 +40,7 @@ describe("a host that loses the addresses of its links", { skip: ringUnavailable
       await n1.host.run("ip", ["address", verb, `10.9.${l}.1/24`, "dev", `eth${l}`], { timeoutMs: TIMEOUT_MS });
   }
 
-  test("goes on by the other link, and uses the first again when its address is back", async () => {
+  test("continues on the other link, and uses the first again when its address is back", async () => {
     await address("delete", 0);
     await untilIs("3 members, links 00 11");
     await address("add", 0);

@@ -34,7 +34,7 @@ test("a node says the members' names where all have one, and how old corosync's 
   assert.equal(membershipReport(quorum, { nodeId: 1, nameOf: (id) => names.get(id) }).names, undefined);
 });
 
-test("a node says which peers it has not heard for long, by name, and that its host pets only in contact", () => {
+test("a node reports by name the peers that have long been unreachable, and that its host pets only while in contact", () => {
   const contact = {
     maxAgeMs: 3500,
     silences: [

@@ -8,7 +8,7 @@ const moved = (conf: string) => conf.replaceAll("10.9.0.", "10.8.0.");
 const restarts = (next: string, old = sampleConf(3)) =>
   [false, true].map((quorate) => needsRestart(old, next, quorate));
 
-test("corosync starts anew for another address, and where nobody hears it any more", () => {
+test("corosync restarts for another address, and when no peer can reach it", () => {
   assert.deepEqual(restarts(moved(sampleConf(5))), [true, true]);
   for (const voters of [[1, 2, 3, 4], [1]]) assert.deepEqual(restarts(sampleConf(4, voters)), [true, false]);
   assert.deepEqual(restarts(sampleConf(5).replaceAll("ring0", "ring1")), [true, false]);

@@ -69,7 +69,7 @@ test("the last answer tells when it was asked for, also without a change", async
   assert.equal(last?.askedAtMs, 1000);
 });
 
-test("an answer that cannot be read is no answer, and the watch goes on", async () => {
+test("an answer that cannot be read is no answer, and the watch continues", async () => {
   const { reports, last } = await watch([QUORATE, "garbage", cut]);
   assert.equal(reports.length, 2);
   assert.equal(last?.askedAtMs, 1000);

@@ -33,7 +33,7 @@ describe("the key of a host", () => {
       assert.deepEqual(await follow({ replaces: fingerprintOf(OLD) }, quorum), [true, false]);
   });
 
-  test("is replaced on a host that was away, when it has no quorum", async () => {
+  test("is replaced on a host that was offline, when it has no quorum", async () => {
     assert.deepEqual(await follow({ configVersion: 5 }, STOPPED), [true, false]);
     assert.deepEqual(await follow({ configVersion: 5 }, ALONE), [true, true], "its corosync is to load it");
     assert.deepEqual(await follow({ configVersion: 5 }, QUORATE), [false, false]);

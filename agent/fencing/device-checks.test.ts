@@ -82,7 +82,7 @@ describe("the fence devices of a node", () => {
     assert.equal(scene.checks.results[0]?.message, "fence device ipmi: no answer");
   });
 
-  test("belong to something else when they say off of a host that goes on working, and not when it is just dying", async () => {
+  test("belong to another host when they report off for a host that keeps working, but not for one that is just dying", async () => {
     const scene = new Scene();
     scene.says = "Off";
     assert.deepEqual(await scene.pass(15), ["n1 Mistaken"]);

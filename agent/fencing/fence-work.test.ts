@@ -134,7 +134,7 @@ describe("an agent that is ordered to switch a host off", () => {
     assert.match(await delayed.answer(), /^Failed: .*parameter delay is above 7 s; remove it/);
   });
 
-  test("does not take silence, an error or other words for off", async () => {
+  test("does not take a timeout, an error or other output for off", async () => {
     const silent = new CommandError("CommandTimeout", "", { stdout: "", stderr: "" });
     for (const status of [silent, "", "off", "Status: UNKNOWN\n", "Status: OFFLINE\n"]) {
       const one = scene().plays("fence_ipmilan", "", on, status);
@@ -142,7 +142,7 @@ describe("an agent that is ordered to switch a host off", () => {
     }
   });
 
-  test("switches all devices of a level, and needs all of them in one look", async () => {
+  test("switches all devices of a level, and needs all of them to report off in one poll", async () => {
     const two = scene();
     two.devices = [ipmi, pdu];
     two.plays("fence_ipmilan", "", on, off, on, off).plays("fence_apc", "", on, on, off);

@@ -100,7 +100,7 @@ function watch(
   });
 }
 
-describe("the look at the guests of a host", () => {
+describe("observing the guests of a host", () => {
   it("asks for all that belong here with one question", async () => {
     const host = new SlowHost();
     const watcher = watch(host, [guest("a"), guest("b"), guest("elsewhere", "n2")]);
@@ -144,7 +144,7 @@ describe("the look at the guests of a host", () => {
     assert.equal(host.asked.length, 2);
   });
 
-  it("goes on after a question that failed", async () => {
+  it("continues after a failed query", async () => {
     const host = new SlowHost();
     host.services.isAway = true;
     const watcher = watch(host, [guest("a")]);
@@ -197,7 +197,7 @@ describe("the status of a guest", () => {
     );
   });
 
-  it("is written again after the controllers withdrew it, as soon as they hear this agent, and only then", async () => {
+  it("is written again after the controllers withdrew it, as soon as they observe this agent, and only then", async () => {
     const host = new SlowHost();
     const object = guest("a");
     const written: ShownStatus[] = [];
@@ -303,7 +303,7 @@ describe("the volumes in the status of a running guest", () => {
     assert.deepEqual(await reported(host, ofBackup), [root, old], "it runs here with root");
   });
 
-  it("are all that it may have when nobody knows them, and another guest's are none of its", async () => {
+  it("are all that it may have when they are unknown, and never include another guest's", async () => {
     const host = new SlowHost();
     await remember(host.host, "lab", { guest: "a", vmid: 99, uids: ["u1"], volumes: [root] });
     assert.deepEqual(await reported(host, {}), [{ name: "root" }, { name: "data" }]);

@@ -56,7 +56,7 @@ describe("all guests of a host", () => {
     assert.deepEqual(await guests.remaining(), ["lab.web"]);
   });
 
-  it("that were made anew with another driver are seen and stopped where they run, and not started beside it", async () => {
+  it("that were recreated with another driver are seen and stopped where they run, and not started beside it", async () => {
     using host = new FakeHost();
     const [earlier, own] = [new PlayedDriver(), Object.assign(new PlayedDriver(), { name: "New" })];
     earlier.started.add("web");

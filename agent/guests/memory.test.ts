@@ -40,7 +40,7 @@ describe("what a host remembers of a guest", () => {
     assert.deepEqual(await remembered(host, "lab"), []);
   });
 
-  it("is found again by namespace, the last word of each guest", async () => {
+  it("is found again by namespace, with the last record of each guest", async () => {
     using host = new FakeHost();
     assert.deepEqual(await remembered(host, "lab"), []);
     await remember(host, "lab", { guest: "web", vmid: 100, uids: ["u1"] });

@@ -20,7 +20,7 @@ function loads(steps: readonly (readonly [number, number])[]): Course["load"][] 
 }
 
 describe("the load of a guest", () => {
-  it("is known from the second look on", () => {
+  it("is known from the second sample on", () => {
     const [first, second] = loads([
       [0, 100],
       [1500, 100],
@@ -37,7 +37,7 @@ describe("the load of a guest", () => {
     assert.ok((long?.cpuMillicores ?? 0) > 3300, `${long?.cpuMillicores}`);
   });
 
-  it("begins anew with a process that was started anew", () => {
+  it("starts over when the process has restarted", () => {
     const before: Course = follow(undefined, { cpuMilliseconds: 90_000, memoryBytes: MIB }, 0);
     const after = follow(before, { cpuMilliseconds: 10, memoryBytes: MIB }, 10_000);
     assert.equal(after.load, undefined);
@@ -97,7 +97,7 @@ describe("the load that is shown of a host", () => {
     );
   });
 
-  it("is written anew only for a change that matters, and at most once a minute, however many guests change", async () => {
+  it("is rewritten only for a change that matters, and at most once a minute, however many guests change", async () => {
     using loaded = new Loaded();
     const writes = async (of: (observe: number) => Record<string, number>) => {
       const shown = new Set<string | undefined>();

@@ -38,7 +38,7 @@ describe("a host that slept", () => {
   );
   const THAWED = FROZEN.map((command) => command.replace("freeze", "thaw"));
 
-  it("holds its guests, and lets them go on by a renewal that was sent after it woke up", async () => {
+  it("pauses its guests, and resumes them after a renewal that was sent after it woke up", async () => {
     const sleep = watch();
     await sleep.check();
     passes(250);
@@ -69,7 +69,7 @@ describe("a host that slept", () => {
     assert.deepEqual(host.commands, [...FROZEN, ...FROZEN]);
   });
 
-  it("stays held by an agent that is started anew", async () => {
+  it("stays paused across an agent restart", async () => {
     const sleep = watch();
     await sleep.check();
     passes(10, 5_000);
@@ -83,7 +83,7 @@ describe("a host that slept", () => {
     assert.deepEqual(host.commands, [...FROZEN, ...THAWED]);
   });
 
-  it("tries again to hold what could not be held, and to let go on what could not", async () => {
+  it("retries a failed pause and a failed resume", async () => {
     const sleep = watch();
     await sleep.check();
     passes(10, 5_000);

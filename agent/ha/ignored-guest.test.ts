@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { DEFAULT_LRM_PARAMETERS, initialLrmState, type LrmGuestView, type LrmView, lrmStep } from "./step/index.ts";
 
-it("a host whose guests are to be ignored has its watchdog closed, as one whose guests are not under HA", () => {
+it("a host whose guests are ignored has its watchdog closed, as one whose guests are not under HA", () => {
   const web: LrmGuestView = {
     state: "Ignored",
     node: "n1",

@@ -287,7 +287,7 @@ describe("the LRM of a host that goes down", () => {
     assert.match(server.lease?.spec?.holderIdentity ?? "", /^n1\//);
   });
 
-  it("never pays at the end what an earlier idle hour owed: guests may run again by then", async () => {
+  it("never runs at shutdown what was pending from an earlier idle period: guests may be running again", async () => {
     const server = new LeaseServer();
     const disarmed: number[] = [];
     const parts: Parts = {
@@ -384,7 +384,7 @@ describe("the LRM and its Lease", () => {
     assert.ok((server.lease?.spec?.leaseTransitions ?? 0) > 1, "under an epoch above the one it knew");
   });
 
-  it("says some words in a row when a proof could end that began with its present membership", async () => {
+  it("sends several reports in a row when a proof that began with its current membership could complete", async () => {
     const server = new LeaseServer();
     const parts: Parts = { ...guarding(server, []), fenceDelayMs: 20_000 };
     await live(60, (second) => ({ membership: second < 10 ? "{}" : '{"ringId":"2"}' }), parts);
@@ -644,7 +644,7 @@ describe("the LRM and the present", () => {
       (lease: Lease) => ({ ...lease, spec: { ...lease.spec, holderIdentity: CRM_HOLDER, leaseTransitions: 0 } }),
     ],
   ] as const) {
-    it(`begins and ends nothing while the store has gone back to ${what}, and goes on under a later epoch`, async () => {
+    it(`starts and stops nothing after etcd was restored to ${what}, and resumes under a later epoch`, async () => {
       const server = new LeaseServer();
       const [started, expired]: [string[], number[]] = [[], []];
       let backup: Lease | undefined;

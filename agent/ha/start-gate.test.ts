@@ -89,7 +89,7 @@ describe("the gate before a start", () => {
     await assert.rejects(gate([own]).confirm("web", "u1", before), { reason: "GuestChanged" });
   });
 
-  it("does not open for an agent that knows better than what is written: its boot was fenced, or the store went back", async () => {
+  it("stays closed when the agent knows that the record is stale: its boot was fenced, or etcd was restored", async () => {
     const closed = gate([own], resource(), guest, false);
     await assert.rejects(closed.confirm("web", "u1"), { reason: "LeaseNotHeld" });
   });

@@ -5,7 +5,7 @@ import { ManualClock } from "../../kube/testing/index.ts";
 import { StartRefused } from "../guests/index.ts";
 import { WorkTable } from "./work.ts";
 
-test("a move that is given up ends as failed, and no other work does", async () => {
+test("a move that is aborted ends as failed, and no other work does", async () => {
   const ends: (() => void)[] = [];
   const ended = () => new Promise<void>((resolve) => void ends.push(resolve));
   const untilAborted = (signal: AbortSignal) =>

@@ -48,7 +48,7 @@ test("commands that the agent starts do not keep it", async () => {
   child.kill("SIGKILL");
 });
 
-test("a lock that cannot be taken for another reason is an error, not a turn of somebody else", async () => {
+test("a lock that cannot be taken for another reason is an error, not contention", async () => {
   using host = new FakeHost();
   rmSync(host.path(LOCK), { recursive: true, force: true });
   mkdirSync(host.path(LOCK), { recursive: true });

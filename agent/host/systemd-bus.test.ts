@@ -133,7 +133,7 @@ describe("systemd's socket", () => {
     );
   });
 
-  test("is asked anew after systemd was started anew", { skip: !isRoot }, async () => {
+  test("is queried again after systemd has restarted", { skip: !isRoot }, async () => {
     let calls = 0;
     await systemd(
       (serial) => (++calls === 2 ? "close" : reply(serial, "a{sv}", properties({ Id: "a.service" }))),

@@ -77,7 +77,7 @@ describe("the identity of an agent", { skip }, () => {
     assert.equal(await host.readFile(FILE), undefined, "no key is kept before it has a certificate");
   });
 
-  it("says why it was refused, and asks anew the next time", async () => {
+  it("reports why it was refused, and requests again the next time", async () => {
     using host = new FakeHost();
     for (const { metadata } of await requests())
       await client.delete(CERTIFICATE_SIGNING_REQUESTS, { name: metadata.name });

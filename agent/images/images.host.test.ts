@@ -166,7 +166,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
   });
 
   if (LONG)
-    it("a download begins anew where the server cannot resume, through the host's proxy", async () => {
+    it("a download starts over where the server cannot resume, through the host's proxy", async () => {
       const data = disk("proxied");
       const url = urlOf("/only-by-proxy");
       served.set(url, (_, response) => {
@@ -185,7 +185,7 @@ describe("images, with the chart's roles, curl and qemu-img", { skip }, () => {
       assert.deepEqual(await outcome("proxied"), data);
     });
 
-  it("a wrong URL, a wrong digest and a lack of room say so and leave nothing; a correction counts at once", async () => {
+  it("a wrong URL, a wrong digest and a lack of space are reported and leave nothing; a correction applies at once", async () => {
     const data = gzipSync(disk("second"));
     served.set("/second", data);
     served.set("/large", (_, response) => response.writeHead(200, { "content-length": 2 ** 30 }).write(disk("large")));

@@ -22,7 +22,7 @@ function ranks(states: object[], branches = ["b"]) {
   return reports.map((report) => report.final === true && report.dataTime === dataTime);
 }
 
-test("the source of a live migration ranks with its handover until a run back has reached all volumes", () => {
+test("the source of a live migration ranks with its handover until a reverse run has reached all volumes", () => {
   const copy = (...runs: number[]) => ({ replicaOf: "100-2", versions: runs.map(version) });
   const takenOver = { versions: [version(1)], stamp: version(1).stamp };
   assert.deepEqual(ranks([copy(1), copy(1)]), [true, true]);

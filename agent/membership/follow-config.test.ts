@@ -59,7 +59,7 @@ test("corosync is asked where anything of it is not so, or not known", async () 
     assert.ok(asked(await follow({}, onDisk)));
 });
 
-test("corosync counts anew where it needs more than the majority of the votes that all members expect", async () => {
+test("corosync recounts votes where it needs more than the majority of the votes that all members expect", async () => {
   const votes = (expected: number, highestExpected: number, needed: number) =>
     follow({ quorum: { ...settled.quorum, votes: { expected, highestExpected, total: 2, needed } } });
   assert.deepEqual(await votes(3, 3, 3), ["corosync-quorumtool -e 3"]);

@@ -111,7 +111,7 @@ describe("the key of three real corosyncs is rotated", { skip: ringUnavailable()
     await untilMembers(3);
   });
 
-  test("a host that was away meanwhile takes the key when it is back, and costs the others nothing", async () => {
+  test("a host that was offline meanwhile takes the key when it is back, and costs the others nothing", async () => {
     const [n1, n2, n3] = ring.nodes;
     assert.ok(n1 && n2 && n3);
     await n3.kill();

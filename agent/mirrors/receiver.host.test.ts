@@ -88,7 +88,7 @@ describe("a standby", anyStorage, () => {
     assert.equal((await snapshots(lab.n2, west.volume)).length, 1);
   });
 
-  it("lets a peer touch only the mirror's own snapshots, in its epoch, and within its room", async () => {
+  it("lets a peer touch only the mirror's own snapshots, in its epoch, and within its quota", async () => {
     await create();
     await write(1);
     east.epoch = west.epoch = 2;
@@ -116,7 +116,7 @@ describe("a standby", anyStorage, () => {
     assert.deepEqual(await copy(), before);
   });
 
-  it("ends a stream that is longer than the room, and keeps nothing of it", async () => {
+  it("ends a stream that is longer than the quota, and keeps nothing of it", async () => {
     [west.size, west.accept] = ["4Mi", { ...west.accept, room: "5Mi" }];
     await create();
     await write(2);

@@ -66,14 +66,14 @@ describe("disks after a Guest was adopted", () => {
     assert.deepEqual([...marks.marks], [["100-root", "stranger"]]);
   });
 
-  it("stay with the one of two claimants that was first: its name is none that the other was", async () => {
+  it("stay with the first of two claimants, and the second does not take its name", async () => {
     const marks = new Marks({ "100-root": "old" });
     assert.deepEqual(await give(guest({ uid: "first" }), marks), ["root"]);
     assert.deepEqual(await give(guest({ uid: "second" }), marks), []);
     assert.equal(marks.marks.get("100-root"), "first");
   });
 
-  it("of another id are not looked at, and nothing is where nothing was adopted", async () => {
+  it("of another id are not inspected, nor is anything where nothing was adopted", async () => {
     const marks = new Marks({ "100-root": "old" });
     assert.deepEqual(await give(guest({ vmid: 101 }), marks), []);
     assert.equal(marks.asked, 1);

@@ -15,7 +15,7 @@ function node() {
   return { clock, record, locks, slots, departures, mirrors: () => !locks.whyBusy("web1", { operation: "Mirror" }) };
 }
 
-test("a guest is mirrored while it waits for its turn or a slot, and while its bulk is sent", async () => {
+test("a guest is mirrored while it waits for its lock or a slot, and while its bulk is sent", async () => {
   const { slots, departures, mirrors } = node();
   const seen = [mirrors()];
   const other = slots.tryTake("Incremental");

@@ -186,7 +186,7 @@ describe("the owner of a guest", () => {
     });
   });
 
-  it("goes on with disks that it took over before a failed start", async () => {
+  it("continues with disks that it took over before a failed start", async () => {
     using host = new FakeHost();
     const started: string[] = [];
     const object = guest({});
@@ -370,7 +370,7 @@ describe("the mark of a take-over", () => {
     }
   });
 
-  it("never lets a mixture of two runs start: copies that came since are looked at anew", async () => {
+  it("never starts from a mixture of two runs: copies that arrived since are checked again", async () => {
     using host = new FakeHost();
     const node = new Node(host);
     node.object = guest({ volumes: ["root", "data"] });
@@ -580,7 +580,7 @@ describe("a start", () => {
     assert.deepEqual(log, ["started on n2"]);
   });
 
-  it("that fails before there is a process leaves the newest disk where it is: its node is back, and the guest goes on there", async () => {
+  it("that fails before there is a process leaves the newest disk where it is: its node is back, and the guest starts there", async () => {
     using n1 = new FakeHost();
     using n2 = new FakeHost();
     const log: string[] = [];
@@ -611,7 +611,7 @@ describe("a start", () => {
     assert.deepEqual(log, ["made on n1", "started on n1"]);
   });
 
-  it("of a guest that runs here already changes nothing, whatever its disks look like", async () => {
+  it("of a guest that runs here already changes nothing, whatever the state of its disks", async () => {
     using host = new FakeHost();
     const log: string[] = [];
     const guests = new Announced(guest({ lastOn: "n1" }));

@@ -51,7 +51,7 @@ describe("what a host recognises of its guests", () => {
     assert.deepEqual(await remembered(host, "lab"), [{ ...web, uids: ["u2", "uid-web"] }]);
   });
 
-  it("is looked for on disks once for each object, also of a guest that runs elsewhere: its copies are here", async () => {
+  it("is searched for on disks once for each object, also of a guest that runs elsewhere: its copies are here", async () => {
     using host = new FakeHost();
     const given: string[] = [];
     const made = owner(host, given);

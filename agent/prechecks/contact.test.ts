@@ -38,7 +38,7 @@ test("full packets are known for each way", () => {
   assert.deepEqual([a.fullArrivedAt, b.fullHeardAt], [undefined, undefined], "a has sent none");
 });
 
-test("what was heard long ago is not sent back, and does not count", () => {
+test("a probe received long ago is not echoed, and does not count", () => {
   const { a, now } = exchange(1, 1);
   const later = { elapsedMs: now + FRESH_MS, wallMs: 0 };
   assert.equal(probeOf(a, { from: "a", to: "b" }, later, false).heard, undefined);
@@ -51,7 +51,7 @@ test("a time of an agent that was restarted since gives no round trip", () => {
   assert.deepEqual(afterProbe(BEGIN, probe, { elapsedMs: 2_000, wallMs: 0 }).samples, []);
 });
 
-test("a probe fills its packet, and anything else from the network is none", () => {
+test("a probe fills its packet, and anything else from the network is not a probe", () => {
   const probe = probeOf(exchange(1, 1).a, { from: "a", to: "b" }, { elapsedMs: 1, wallMs: 2 }, true);
   const data = writeProbe(probe, 1_472);
   assert.equal(data.length, 1_472);

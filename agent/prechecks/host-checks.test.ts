@@ -46,7 +46,7 @@ test("corosync must be there, new enough, and of the members' major version", ()
   assert.equal(of("3.10.0"), "");
 });
 
-test("a configuration of another cluster is left alone until a person gives it up, and so is a corosync that runs", () => {
+test("a configuration of another cluster is left alone until a user abandons it, and so is a corosync that runs", () => {
   const conf = "totem {\n  version: 2\n  cluster_name: storage\n}\n";
   assert.match(
     failures({ conf }),

@@ -83,7 +83,7 @@ test("full packets that are lost, in one direction or both", () => {
   assert.match(found([way("n1", { fullHeardAt: 0, since: NOW - 1_000 })]).join(), /^PacketSize false Pending/);
 });
 
-test("a slow network: a word from 5 ms on, refused from 10 ms on with more than three nodes", () => {
+test("a slow network: a warning from 5 ms on, refused from 10 ms on with more than three nodes", () => {
   const by = (ms: number, nodes: number) => found([way("n1"), way("n2", { samples: samples(ms, 0) })], nodes).join();
   assert.equal(by(4.9, 9), "");
   assert.match(by(7, 9), /^RoundTripTime true Slow: a packet to n2 and back takes 5 ms or more over link 0/);
@@ -93,7 +93,7 @@ test("a slow network: a word from 5 ms on, refused from 10 ms on with more than 
   assert.match(found([way("n1", { samples: one ? [one] : [] })]).join(), /^RoundTripTime false Pending/);
 });
 
-test("a clock that differs: a word from 1 s on, refused from 10 s on, and only where the clock of this host is the odd one", () => {
+test("a clock that differs: a warning from 1 s on, refused from 10 s on, and only where the clock of this host is the odd one", () => {
   const by = (...aheadMs: number[]) =>
     found(aheadMs.map((ms, index) => way(`n${index + 1}`, { samples: samples(0.3, ms) }))).join();
   assert.equal(by(900), "");

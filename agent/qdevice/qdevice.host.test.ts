@@ -93,7 +93,7 @@ describe("an outside vote for two hosts", { skip: ringUnavailable() }, () => {
     await until("both are members again", async () => (await votesOf(1)) === 3 && (await votesOf(2)) === 3);
   });
 
-  test("without qnetd two hosts go on, and have its vote again when it is back", async () => {
+  test("without qnetd two hosts continue, and have its vote again when it is back", async () => {
     await end(daemons.get("qnetd"));
     await until("its vote is gone", async () => (await votesOf(1)) === 2);
     assert.equal((await quorumOf(1))?.quorate, true);

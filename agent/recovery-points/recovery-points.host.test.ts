@@ -137,7 +137,7 @@ describe("RecoveryPoints", { skip: whyNoControlPlane() ?? btrfsMissing() }, () =
     await assert.rejects(other.delete(RECOVERY_POINTS, metadata), /the agent of node "n2"/);
   });
 
-  it("deleting the object loses neither the data nor the wish to keep them", async () => {
+  it("deleting the object loses neither the data nor the request to keep them", async () => {
     await request({ state: "Kept", expiry: "Never" });
     await admin.delete(RECOVERY_POINTS, (await first()).metadata);
     for (const hours of [1000, 1000]) await pass(hours);

@@ -189,7 +189,7 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
     "n3, for the first time": [0, 1],
     "n3, which was ahead": [0, 1, 0, 1],
   }))
-    test(`the last that n1 copied to was ${last}: the job to n3 goes on from n2 with the difference only`, async () => {
+    test(`the last that n1 copied to was ${last}: the job to n3 continues from n2 with the difference only`, async () => {
       for (const number of runs) await run(number, "n1", number === 0 ? "n2" : "n3");
       const ahead = runs.at(-1) === 1;
       const before = ahead ? await checksum(lab.node("n3"), root) : "";
@@ -214,7 +214,7 @@ describe("the guest is recovered on n2 after n1 died", { skip }, () => {
     });
 });
 
-test("a lost node is back with what the guest wrote last: that is kept there, and the job goes on with the difference", {
+test("a lost node is back with what the guest wrote last: that is kept there, and the job continues with the difference", {
   skip,
 }, async () => {
   await run(0, "n1", "n2");
@@ -242,7 +242,7 @@ test("a lost node is back with what the guest wrote last: that is kept there, an
   }
 });
 
-test("a guest goes n1, n2, n1, n3, n1: the job to n2 goes on with the difference", { skip }, async () => {
+test("a guest goes n1, n2, n1, n3, n1: the job to n2 continues with the difference", { skip }, async () => {
   const move = async (number: number, from: string, to: string) => {
     await run(number, from, to);
     await lab.node(from).storage.deactivate(root);
@@ -261,7 +261,7 @@ test("a guest goes n1, n2, n1, n3, n1: the job to n2 goes on with the difference
   }
 });
 
-test("two failovers, the second to older data that knows nothing of the first: the job to n4 goes on with the difference", {
+test("two failovers, the second to older data that knows nothing of the first: the job to n4 continues with the difference", {
   skip,
 }, async () => {
   await run(1, "n1", "n3");
@@ -279,7 +279,7 @@ test("two failovers, the second to older data that knows nothing of the first: t
   assert.deepEqual(kindOf(await run(2, "n3", "n4")), ["incremental"]);
 });
 
-test("a user's snapshots are not sent, and a snapshot that was a base once is let go", anyZfs, async () => {
+test("a user's snapshots are not sent, and a snapshot that was a base once is released", anyZfs, async () => {
   await lab.node("n1").machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine`);
   await run(0, "n1", "n2");
   await lab.node("n1").machine.zfs("snapshot", `tank/guests/vm-${vmid}-root@mine-too`);
@@ -318,7 +318,7 @@ test("the hold on another job's snapshot goes, also that of a run that failed", 
   assert.equal(await holds(), 1);
 });
 
-describe("a copy that went on is taken back", { skip }, () => {
+describe("a copy that has diverged is rolled back", { skip }, () => {
   const job = () => `${vmid}-1`;
   const dataset = () => `tank/guests/vm-${vmid}-root`;
   /** A copy on n3 with an older snapshot and a newer one. */
@@ -352,7 +352,7 @@ describe("a copy that went on is taken back", { skip }, () => {
   );
 
   test(
-    "broken off after that: the next run finds the copy under its name again and goes on from it",
+    "interrupted after that: the next run finds the copy under its name again and continues from it",
     zfsFiles,
     async () => {
       const older = await twoSnapshots();

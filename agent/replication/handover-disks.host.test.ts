@@ -12,7 +12,9 @@ const { skip } = anyStorage;
 const MIB = 2 ** 20;
 const volumes = [volumeRef("root"), volumeRef("data")];
 
-test("a failover in the first run back has all writes up to the handover, also if interrupted", { skip }, async () => {
+test("a failover in the first reverse run has all writes up to the handover, also if interrupted", {
+  skip,
+}, async () => {
   await using lab = await TwoNodes.start({ n1: 256 * MIB, n2: 256 * MIB });
   const { n1, n2 } = lab;
   const { storage, machine } = n1;

@@ -218,7 +218,7 @@ const step = fc.oneof(
   },
 );
 
-test("wherever the guest has been, every copy can go on from wherever it is; and what is kept for that is bounded", () => {
+test("wherever the guest has been, every copy can be updated incrementally, and the snapshots kept for that are bounded", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (history) => {
       const world = new World();
@@ -260,7 +260,7 @@ test("a guest that went n1, n2, n1, n3, n1 leaves n2 a base in common", () => {
   assert.equal(planVolume(state(world.at("n1")), state(world.at("n2"))).kind, "incremental");
 });
 
-test("a run is broken off after a version that its job once made for another node: the copy goes on", () => {
+test("a run is interrupted after a snapshot that its job once made for another node: the copy stays incremental", () => {
   const world = new World();
   world.run("100-0", "n2");
   world.run("100-1", "n3");
@@ -271,7 +271,7 @@ test("a run is broken off after a version that its job once made for another nod
 });
 
 for (const last of ["n2", "n3"] as const) {
-  test(`${last} was synced last, the guest is recovered on n2: the job to n3 goes on from there`, () => {
+  test(`${last} was synced last, the guest is recovered on n2: the job to n3 continues from there`, () => {
     const world = new World();
     for (const to of last === "n2" ? (["n3", "n2"] as const) : (["n2", "n3", "n2", "n3"] as const))
       assert.ok(world.run(to === "n2" ? "100-0" : "100-1", to));

@@ -101,7 +101,7 @@ describe("the status of a job on a real API server", { skip }, () => {
     assert.match(status.log?.at(-1) ?? "", / is on n2: /);
   });
 
-  it("turned round, another agent takes back what is said of the target, though it never wrote it", async () => {
+  it("after a reversal, another agent clears the status of the target, though it never wrote it", async () => {
     const before = (await get()).status;
     await turn("n2", "n1");
     const status = await tick("n2", new FakeCopies());
@@ -116,7 +116,7 @@ describe("the status of a job on a real API server", { skip }, () => {
     assert.equal((await get()).metadata.resourceVersion, resourceVersion, "once");
   });
 
-  it("the first turned run tells of the new target's copy alone", async () => {
+  it("the first reversed run reports only the new target's copy", async () => {
     await runNow("2");
     const copies = new FakeCopies();
     copies.madeAt += 60;

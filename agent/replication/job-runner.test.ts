@@ -247,7 +247,7 @@ describe("a job with an interval", () => {
     lab.beforePiece = async () => void sent++;
   });
 
-  test("runs each time, and is heard of once a minute", async () => {
+  test("runs each time, and reports once a minute", async () => {
     await pass(120);
     assert.deepEqual([sent, lab.written.length], [24, 2]);
   });
@@ -261,7 +261,7 @@ describe("a job with an interval", () => {
     assert.deepEqual([lab.written.length, lab.status.state], [2, "Idle"]);
   });
 
-  test("goes on after a failure that the API server never heard of", async () => {
+  test("continues after a failure that never reached the API server", async () => {
     [lab.isApiAway, lab.fails] = [true, new QuorateError("OutOfTouch", "n2 refuses everybody")];
     await pass(5);
     [lab.isApiAway, lab.fails] = [false, undefined];
@@ -361,7 +361,7 @@ describe("what is kept", () => {
   });
 });
 
-test("the outcome of a run stays when a word of its progress is late", async () => {
+test("the outcome of a run stays when a progress report is late", async () => {
   const late = Promise.withResolvers<void>();
   lab.progressWritten = late.promise;
   lab.beforePiece = () => lab.clock.advance(3_000);
@@ -435,7 +435,7 @@ describe("what the status says of the copies", () => {
     assert.deepEqual([lab.status.state, lab.status.snapshot?.consistency], ["Failed", "Crash"]);
   });
 
-  test("a job that turned round says nothing of the copy on its other end, but where that is", async () => {
+  test("a reversed job reports only the location of the copy on its other end", async () => {
     await lab.run();
     const before = lab.status;
     // n1 got the guest back after n2 had it, and the job has to go to n3 now.
@@ -515,7 +515,7 @@ describe("a job that is deleted", () => {
     assert.match(answer()?.message ?? "", /vm-100-root on n2 has data that .* n1 lacks.*removalPolicy to Keep/);
   });
 
-  test("keeps here what a third node goes on from", async () => {
+  test("keeps here the base snapshot of a third node", async () => {
     await lab.run();
     lab.here.splice(0, 1, { ...(lab.here[0] ?? assert.fail()), newestOn: ["n2", "n3"] });
     remove();
@@ -599,7 +599,7 @@ describe("a job that is deleted", () => {
     assert.equal(answer()?.status, "True");
   });
 
-  test("during a move: the copy that the guest will start with stays, unless the move is given up", async () => {
+  test("during a move: the copy that the guest will start with stays, unless the move is aborted", async () => {
     await lab.run();
     const migration = lab.locks.tryAcquire("web1", { operation: "MigrationTransfer" });
     await lab.move("100-0");

@@ -91,7 +91,7 @@ describe("a stream that was cut", kernelZfs, () => {
     await same();
   });
 
-  test("begins anew, and says so, when its snapshot is gone", async () => {
+  test("starts over, and reports it, when its snapshot is gone", async () => {
     await cutRun();
     await destroyOnSource((await snapshots(lab.n1, root))[0]);
     assert.match(succeeded(await run()).log.join(), /is obsolete, and is discarded/);
@@ -210,7 +210,7 @@ describe("blocks", kernelZfs, () => {
     assert.match(succeeded(await run()).log.join(), /do without resume, compressed sends/);
   });
 
-  test("of an image are the first content of a volume, and its holes take no room", async () => {
+  test("of an image are the first content of a volume, and its holes take no space", async () => {
     await shell(lab.n1, "head -c 1M /dev/urandom >/srv/image; truncate -s 8M /srv/image");
     await lab.n1.storage.ensureVolume(root, { sizeBytes: 8 * MIB, guest: root.guest, image: "/srv/image" });
     assert.ok(succeeded(await run()).bytes < 2 * MIB);

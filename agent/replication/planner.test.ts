@@ -277,7 +277,7 @@ describe("what is removed", () => {
     assert.deepEqual(cleanup(source, target, { source: 9, target: 9 }), [[], []]);
   });
 
-  test("what another node goes on from stays on both sides, also when this job made it", () => {
+  test("the base snapshot of another node stays on both sides, also when this job made it", () => {
     const keep = { source: 1, target: 1 };
     const source = marked(side("1", "2", "3"), { n3: "1" });
     const target = marked(replica("1", `5:${others(0)}`, "2", "3"), { n3: "1", n4: "5" });
@@ -313,7 +313,7 @@ describe("what is removed", () => {
     assert.deepEqual(removed({ ...hearsay, versions: all }, ["n3"]), [], "what n3 had was said before the take-over");
   });
 
-  test("what a job left that is no more goes on both sides, unless a node goes on from it", () => {
+  test("the snapshots of a deleted job are removed on both sides, unless they are a node's base", () => {
     const sides = marked(side(`5:${others(0)}`, `6:${others(1)}`, "1", "2"), { n3: "6" });
     const old = (jobs?: string[]) => {
       const { source, target } = planCleanup(job, sides, sides, { source: 1, target: 1 }, undefined, jobs);

@@ -42,7 +42,7 @@ const remove = (number: number, to: string) =>
     client: async (target) => lab.client(lab.node("n1"), lab.node(target)),
   });
 
-test("the copy of a deleted job and its snapshots go; the other job goes on with differences", { skip }, async () => {
+test("the copy of a deleted job and its snapshots go; the other job continues with differences", { skip }, async () => {
   await lab.node("n1").storage.ensureVolume(root, { sizeBytes: 8 * MIB });
   await lab.node("n1").machine.zfs("snapshot", "tank/guests/vm-100-root@mine");
   await run(1, "n3");

@@ -9,7 +9,7 @@ import { oldVolume, Release1Client, startRelease1Server } from "./transfer/testi
 
 const request = { job: "100-0", source: "n1", target: "n2", volumes: [root] };
 
-test("the target is updated later than the source, in the middle of a run: that run fails, the next one goes on from the copy", async () => {
+test("the target is updated later than the source, in the middle of a run: that run fails, the next one continues from the copy", async () => {
   await using nodes = await ToyNodes.start();
   const { n1, n2 } = nodes;
   const old = await startRelease1Server(n2.storage, n2.identity);
@@ -46,7 +46,7 @@ test("the target is updated later than the source, in the middle of a run: that 
   assert.equal(await nodes.takeOver(n2), "third");
 });
 
-test("the source is updated later than the target: its runs go on, and after its update so does the new agent", async () => {
+test("the source is updated later than the target: its runs continue, and after its update so does the new agent", async () => {
   await using nodes = await ToyNodes.start();
   const { n1, n2 } = nodes;
   const { port } = await nodes.serve(n2);

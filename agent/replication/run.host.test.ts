@@ -117,7 +117,7 @@ describe("a run", { skip }, () => {
     assert.deepEqual(events, ["Freeze", "let go", "send"]);
   });
 
-  test("neither sends nor keeps snapshots between which the guest went on, and tries three times", {
+  test("neither sends nor keeps snapshots between which the guest ran, and tries three times", {
     skip: underTest.isKernelZfs && "not applicable: its snapshots are atomic",
   }, async () => {
     let slow = 5;
@@ -143,7 +143,7 @@ describe("a run", { skip }, () => {
       assert.deepEqual(await snapshots(lab.n2, root), [...made.slice(2, 4), other.snapshot, ...made.slice(4)]);
     });
 
-  test("turns round: what was the target becomes the source and sends the difference only", async () => {
+  test("reverses: what was the target becomes the source and sends the difference only", async () => {
     succeeded(await run());
     await lab.n1.storage.deactivate(root);
     await lab.n2.storage.activate(root, root.guest);
@@ -343,7 +343,7 @@ function bind(target: ReplicationParts["target"]): ReplicationParts["target"] {
 
 describe("the surroundings", { skip }, () => {
   if (LONG)
-    test("a full target is said to be full, keeps its old copy, and is caught up with when there is room", async () => {
+    test("a full target is reported as full, keeps its old copy, and catches up when there is free space", async () => {
       await using small = await TwoNodes.start({ n2: (underTest.isKernelZfs ? 256 : 128) * MIB });
       const volume = volumeRef("root");
       await small.n1.storage.ensureVolume(volume, { sizeBytes: 48 * MIB });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ManualClock } from "../../kube/testing/index.ts";
 import { Recheck } from "./recheck.ts";
 
-test("what was found to be so is looked at again after a while, or when something else is asked for", async () => {
+test("a successful check is repeated after a while, or when the desired state changes", async () => {
   const clock = new ManualClock();
   const again = new Recheck(clock, 10_000);
   assert.equal(again.isDue("a"), true);

@@ -64,7 +64,7 @@ describe("the shutdown of a host", () => {
     assert.equal(await readShutdownRequest(host), undefined);
   });
 
-  it("waits as long as the agent is at it, and leaves the watchdog to its word", async () => {
+  it("waits as long as the agent is working on it, and leaves the watchdog to the agent", async () => {
     const { parts, host, did, seconds } = world({
       machines: ["lab.web1"],
       agent: (second) => ({ beat: second, done: second >= 200 }),

@@ -41,7 +41,7 @@ test("a request reaches the LRM with the cluster's policy, and is answered until
   assert.equal(requests(), 1);
 });
 
-test("a request that is taken back makes the agent begin anew", async () => {
+test("a withdrawn request makes the agent start over", async () => {
   using host = new FakeHost();
   const { made } = watch(host);
   await host.writeFileAtomic(REQUEST, '{"kind":"power-off"}', { mode: 0o600 });
@@ -52,7 +52,7 @@ test("a request that is taken back makes the agent begin anew", async () => {
   assert.equal(made.withdrawn, true);
 });
 
-test("what is no request is none, and is said", async () => {
+test("an invalid request is ignored and reported", async () => {
   using host = new FakeHost();
   const { made } = watch(host);
   await host.writeFileAtomic(REQUEST, '{"kind":"lunch"}', { mode: 0o600 });

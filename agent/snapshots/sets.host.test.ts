@@ -90,7 +90,7 @@ describe("the sets of a user", anyStorage, () => {
     assert.equal(copy?.versions.find((version) => version.name === name)?.stamp?.run, 1);
   });
 
-  it("give a drill a disk from a copy while runs go on", async () => {
+  it("give a drill a disk from a copy while runs continue", async () => {
     const { storage } = lab.n2;
     const clone = volumeRef("root", 200);
     await storage.snapshots?.link(clone, "u200", root, (await snapshots(lab.n2, root)).at(-1) ?? "");

@@ -151,7 +151,7 @@ describe("what a host has of a cluster whose objects are gone", () => {
     assert.deepEqual((await found.searchFor([])).missingStorages, ["tank"]);
   });
 
-  it("is looked for on disks every ten seconds, and among processes each time", async () => {
+  it("is searched for on disks every ten seconds, and among processes each time", async () => {
     await found.observe();
     storages = { tank: [volume(100)] };
     running = ["web"];

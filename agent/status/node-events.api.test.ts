@@ -120,7 +120,7 @@ describe("what a node tells of itself", { skip }, () => {
     return controlPlane.kubeconfigFor({ name: `quorate:agent:${namespace}:n1`, groups: ["quorate:agents"], valid });
   }
 
-  it("in its log when its certificate has ended: its guest runs on, and with a new one it goes on by itself", async () => {
+  it("in its log when its certificate has expired: its guest keeps running, and it resumes by itself with a new one", async () => {
     const lines: { reason?: string; msg: string }[] = [];
     const log = pino({ level: "warn" }, { write: (line) => void lines.push(JSON.parse(line)) });
     const file = await certificate(systemClock.wallMs() - MINUTE_MS, systemClock.wallMs() + 8_000);

@@ -35,7 +35,7 @@ describe("that a host was reset is told", () => {
     assert.equal(await told(state(), known("b2"), "b3"), undefined);
   });
 
-  test("not while the boot goes on, nor where it ended in order", async () => {
+  test("not within the same boot, nor after a clean shutdown", async () => {
     assert.equal(await told(state(), known("b1"), "b1"), undefined);
     assert.equal(await told(state({ armed: false }), known("b1")), undefined);
     assert.equal(await told(undefined, known("b1")), undefined);

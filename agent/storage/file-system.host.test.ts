@@ -127,7 +127,7 @@ describe("a new file system", anyStorage, () => {
     assert.equal((await lab.n1.storage.activate(volume, volume.guest)).path, path);
   });
 
-  it("loses nothing in the room for downloads", async () => {
+  it("loses nothing in the space for downloads", async () => {
     const { path } = await made({ image: archive });
     const scratch = await openScratch(lab.n1.machine.host, underTest.storage, 1);
     await shell(lab.n1, `cp -a ${path} ${scratch}/root`);

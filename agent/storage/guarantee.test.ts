@@ -8,7 +8,7 @@ const volume = { vmid: 100, volume: "root" };
 const made = (id: string, of: { holds?: number; newestOn?: string[]; name?: string } = {}) =>
   toldVersion(volume, { name: `quorate-100-0-2026112${id}T000000Z`, id, order: Number(id), ...of });
 
-test("the new mark of a node is stored before its old one goes: at no time is what it goes on from without a mark", () => {
+test("the new mark of a node is stored before its old one is removed: its base is never without a mark", () => {
   const versions = [made("1", { newestOn: ["n2", "n3"] }), made("2")];
   const changes = marked(versions, [{ node: "n2", id: "2" }]);
   assert.deepEqual(

@@ -14,7 +14,7 @@ test("a volume's name is one harmless component of a dataset", () => {
   }
 });
 
-test("the uid of a Guest object is one harmless word", () => {
+test("the uid of a Guest object contains only safe characters", () => {
   assert.equal(checkedUid("0b3e4f5a-0000-4000-8000-000000000001"), "0b3e4f5a-0000-4000-8000-000000000001");
   for (const uid of ["", "-", "-x", "a b", "a\nb", "a/b", "a=b", "a".repeat(65)])
     assert.throws(() => checkedUid(uid), { reason: "InvalidName" }, JSON.stringify(uid));

@@ -115,7 +115,7 @@ describe("the keeper of a node", () => {
     host[Symbol.dispose]();
   });
 
-  it("is armed without a look at drivers where the device is there", async () => {
+  it("is armed without checking drivers when the device exists", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     await supervisor().arm();
     assert.deepEqual(asked, ["arm"]);
@@ -133,7 +133,7 @@ describe("the keeper of a node", () => {
     assert.ok(!masked());
   });
 
-  it("says who holds the device while it cannot be armed, and arms it when that one lets go", async () => {
+  it("reports who holds the device while it cannot be armed, and arms it once that process releases it", async () => {
     await host.writeFileAtomic("/dev/watchdog0", "", { mode: 0o600 });
     await host.writeFileAtomic("/proc/812/comm", "watchdogd\n", { mode: 0o444 });
     mkdirSync(host.path("/proc/812/fd"));
@@ -215,7 +215,7 @@ describe("the keeper of a node", () => {
     assert.equal(JSON.parse(String(await host.readFile("/etc/quorate/keeper.json"))).timeoutSeconds, 10);
   });
 
-  it("is asked each time, and what is installed is looked up when something else is wanted, or after a while", async () => {
+  it("is queried each time, and the installation is checked when the desired state changes, or after a while", async () => {
     const config = { watchdogTimeoutSeconds: 10 };
     const cluster = { spec: { ha: {} }, status: { config, timings: { quorumProofAge: { milliseconds: 1000 } } } };
     const made = supervisor({
@@ -308,7 +308,7 @@ describe("the keeper of a node", () => {
   };
 
   for (const [what, isArmed] of Object.entries({ armed: true, "not armed": false })) {
-    it(`stays where guests still run, ${what}, and so does corosync; the guests are looked for first`, async () => {
+    it(`stays where guests still run, ${what}, and so does corosync; the guests are listed first`, async () => {
       armed = isArmed;
       const { made } = await leaving(["web1"]);
       await stays(made, "GuestsStillRun");
@@ -354,7 +354,7 @@ describe("the keeper of a node", () => {
     assert.equal(await host.readFile(AUTHKEY_PATH), undefined);
   });
 
-  it("is not armed any more by an order that still looks for the device when the node begins to leave", async () => {
+  it("is not armed any more by an order that still searches for the device when the node begins to leave", async () => {
     const { made, keeper } = await leaving([]);
     const ordered = keeper.arm();
     host.on(["modprobe"], async () => {

@@ -24,7 +24,7 @@ test("a host with the device is left alone", async () => {
   assert.deepEqual(host.commands, []);
 });
 
-test("without a word which driver, softdog is loaded only where there is no watchdog at all", async () => {
+test("without a configured driver, softdog is loaded only where there is no watchdog at all", async () => {
   using host = new FakeHost();
   await host.writeFileAtomic("/dev/watchdog1", "", { mode: 0o600 });
   await assert.rejects(ensureWatchdogDevice(host, "/dev/watchdog0", undefined, virtualClock()), {
@@ -66,7 +66,7 @@ test("a driver that cannot be loaded, or brings no device, is said; and not load
   }
 });
 
-test("names that are none reach no command", async () => {
+test("invalid names reach no command", async () => {
   using host = new FakeHost();
   await assert.rejects(ensureWatchdogDevice(host, "/dev/../etc/x", "softdog"), { reason: "InvalidWatchdog" });
   await assert.rejects(ensureWatchdogDevice(host, "/dev/watchdog0", "--show-depends"), { reason: "InvalidWatchdog" });

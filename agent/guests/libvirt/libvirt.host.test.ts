@@ -205,7 +205,7 @@ describe("a domain", { skip }, () => {
     await assert.rejects(n1.virsh("create /run/dump.xml"), /permit/);
   });
 
-  test("is Unknown while libvirtd is away, runs on, and can be stopped without it", async () => {
+  test("is Unknown while libvirtd is down, keeps running, and can be stopped without it", async () => {
     await start();
     const { pid } = await stateOn(n1);
     await n1.killLibvirtd();

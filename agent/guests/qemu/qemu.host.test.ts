@@ -264,7 +264,7 @@ describe("a machine", { skip }, () => {
 });
 
 describe("a pause", { skip }, () => {
-  test("holds the guest for a snapshot and lets it go on", async () => {
+  test("pauses the guest for a snapshot and resumes it", async () => {
     await start(web1);
     const release = await patient().quiesce(web1, "Pause");
     assert.equal((await stateOf(web1)).state, "Paused");

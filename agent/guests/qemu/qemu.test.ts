@@ -94,7 +94,7 @@ describe("a machine that was paused for a snapshot", () => {
     clock.sleep = async (ms, signal) => (signal === undefined ? undefined : sleep(ms, signal));
   });
 
-  test("goes on when it hears of it only at another try", async () => {
+  test("resumes when it receives the command only on a retry", async () => {
     const release = await guests.quiesce(web1, "Pause");
     assert.equal(qemu.status, "paused");
     qemu.deaf = 2;
@@ -103,7 +103,7 @@ describe("a machine that was paused for a snapshot", () => {
     assert.equal(isMarked(), false);
   });
 
-  test("has as long for going on as for pausing", async () => {
+  test("has the same timeout for resuming as for pausing", async () => {
     const release = await guests.quiesce(web1, "Pause");
     const answer = Promise.withResolvers<void>();
     qemu.slow = answer.promise;
@@ -116,7 +116,7 @@ describe("a machine that was paused for a snapshot", () => {
     assert.deepEqual(qemu.heard, ["stop", "cont"]);
   });
 
-  test("and hears of nothing is told of, and goes on when somebody looks for those", async () => {
+  test("and receives no command is reported, and resumes at the next scan for paused guests", async () => {
     const release = await guests.quiesce(web1, "Pause");
     assert.deepEqual(await guests.resumeForgotten(), [], "a snapshot holds it");
     assert.equal(qemu.status, "paused");
@@ -129,7 +129,7 @@ describe("a machine that was paused for a snapshot", () => {
     assert.deepEqual(await guests.resumeForgotten(), []);
   });
 
-  test("and forgotten, is paused by the next snapshot as if it ran, and goes on after it", async () => {
+  test("and forgotten, is paused by the next snapshot as if it ran, and resumes after it", async () => {
     const release = await guests.quiesce(web1, "Pause");
     qemu.deaf = 3;
     await assert.rejects(release());
@@ -166,7 +166,7 @@ describe("snapshots that take longer than a second", () => {
     return release();
   };
 
-  test("let the guest go on, and their late end does not end the next hold", async () => {
+  test("resume the guest, and their late release does not end the next hold", async () => {
     const first = await guests.quiesce(web1, "Pause");
     await clock.advance(1_000);
     await until("it goes on", () => qemu.status === "running");
@@ -235,7 +235,7 @@ describe("a guest agent", () => {
     ["status", ["status", "stop", "cont"]],
     ["freeze", ["status", "freeze", "thaw", "stop", "cont"]],
   ] as const)
-    test(`that does not answer to ${verb} is given up after a second`, async () => {
+    test(`that does not answer to ${verb} times out after a second`, async () => {
       answers[verb] = "";
       const said = held("Freeze");
       await until("it is asked", () => qemu.heard.includes(verb));

@@ -164,7 +164,7 @@ test("one with volumes is started when each of them is this node's own, and not 
   assert.equal(isStarted(), true);
 });
 
-test("one whose Guest was deleted runs on, and this host goes on to say so, also after its agent was started again", async () => {
+test("one whose Guest was deleted keeps running, and this host keeps reporting it, also after an agent restart", async () => {
   const { host, guests } = on(shown("active"));
   using _ = host;
   await guests.start(web, { disks: [] });
@@ -216,7 +216,7 @@ test("only the name of a service is taken, and only a driver of this host", asyn
   assert.deepEqual(new Set(host.commands), new Set([listsOthers]));
 });
 
-test("a unit that fails three times while systemd restarts it is in a crash loop, until it is started anew", async () => {
+test("a unit that fails three times while systemd restarts it is in a crash loop, until it is restarted", async () => {
   const { host, guests } = on("");
   using _ = host;
   const faultAt = async (show: string) => {

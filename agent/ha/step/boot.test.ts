@@ -125,7 +125,7 @@ describe("a host that has booted", () => {
     assert.deepEqual(after({ outcome: "TryAgain" }), [120]);
   });
 
-  it("gives up no guest for which there was no time in its turn", () => {
+  it("abandons no guest that had no time to start in its slot", () => {
     const work = Object.fromEntries([1, 2, 3, 4].map((n) => [n, { uid: "u", action: "stop" } as const]));
     assert.deepEqual(
       boot({ a: { order: 1 }, b: {} }, (second) => (second < 280 ? { work } : {})),

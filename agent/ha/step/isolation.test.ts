@@ -89,7 +89,7 @@ describe("a host without quorum that others have replaced", () => {
     for (const view of why) assert.deepEqual(effectsOf(view), [], JSON.stringify(view));
   });
 
-  it("begins anew when it has quorum again", () => {
+  it("starts over when it has quorum again", () => {
     const { state } = lrmStep(serving, cutOff, 0, DEFAULT_LRM_PARAMETERS);
     const { isolation } = lrmStep(state, { ...cutOff, quorate: true }, 1000, DEFAULT_LRM_PARAMETERS).state;
     assert.equal(isolation, undefined);
@@ -118,7 +118,7 @@ describe("whether others have quorum without this host", () => {
     assert.equal(isReplaced(heard([...Array(9).fill([]), [lacks]]), true), false, "it was not heard before");
   });
 
-  it("is not so by the last word of a dead agent, without quorum, or while somebody has this host", () => {
+  it("is not concluded from the last report of a dead agent, without quorum, or while a peer has this host as a member", () => {
     assert.equal(isReplaced(heard(Array(30).fill([lacks]), false), true), false);
     assert.equal(isReplaced(heard(Array(30).fill([{ node: "n2" }])), true), false);
     const has = { node: "n3", membership: "with this host" } as const;

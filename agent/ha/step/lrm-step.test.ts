@@ -81,7 +81,7 @@ test("a live migration that failed has left the guest here, whether it still run
   }
 });
 
-test("a move whose command no longer holds is given up; its end is no answer, and then the new command is carried out", () => {
+test("a move whose command no longer holds is aborted; its end is no answer, and then the new command is carried out", () => {
   const asked = (state: LrmState, given: Partial<LrmView>) => {
     const { state: next, effects } = step(state, view(given));
     const told = effects.flatMap((effect) => ("guest" in effect ? [effect] : []));
@@ -100,7 +100,7 @@ test("a move whose command no longer holds is given up; its end is no answer, an
   assert.deepEqual(asked(ended.next, { guests: here(false) }).told, ["start u2"], "it was stopped for the move");
 });
 
-test("a host that has left its cluster gives its Lease back, so that its agent can go on reporting", () => {
+test("a host that has left its cluster releases its Lease, so that its agent can keep reporting", () => {
   const told = (given: Partial<LrmView>, state = active) => {
     const after = step(state, view({ quorate: false, ...given }));
     return [after.state.mode, ...after.effects.flatMap(({ type }) => (type === "releaseLease" ? [type] : []))];
@@ -150,7 +150,7 @@ test("a start where the watchdog cannot be armed is refused after a while, with 
   assert.ok(types(step(state, view()).effects).includes("start"), "it starts when the device is free");
 });
 
-test("an agent without work goes on trying a watchdog that could not be armed", () => {
+test("an idle agent keeps retrying a watchdog that could not be armed", () => {
   const idle = (problem: string | undefined) => {
     let state: LrmState = active;
     const watchdog = { armed: false, expiring: false, ...(problem === undefined ? {} : { problem }) };
@@ -256,7 +256,7 @@ test("whatever it saw before, it starts and moves nothing without lease, quorum,
   });
 });
 
-test("a step that begins work lets go of nothing, and begins one piece of work for a guest", () => {
+test("a step that begins work releases nothing, and begins one piece of work per guest", () => {
   always((given, _before, effects) => {
     const begun = effects.flatMap((e) =>
       e.type === "start" || e.type === "stop" || e.type === "move" ? [e.guest] : [],
@@ -293,7 +293,7 @@ test("the watchdog is closed only when no guest runs here, or they are frozen or
   });
 });
 
-test("a disarm closes the watchdog over a guest that runs and was given up, not over one that it answered for", () => {
+test("a disarm closes the watchdog over a guest that runs and was abandoned, not over one that it answered for", () => {
   const closes = (state: "Error" | "Started") => {
     const guests = { web: guest({ state, running: true }) };
     const told = step(active, view({ guests })).state;
@@ -393,7 +393,7 @@ test("an agent that begins while its lease was taken and given back expires what
   assert.ok(types(step(initialLrmState(), view({ lease: taken, guests: {} })).effects).includes("acquireLease"));
 });
 
-test("a start is tried again here maxRestarts times, then given up", () => {
+test("a start is retried here maxRestarts times, then fails", () => {
   let state = active;
   const outcomes: string[] = [];
   for (let i = 0; i < 4; i += 1) {

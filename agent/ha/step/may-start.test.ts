@@ -120,7 +120,7 @@ describe("a guest that runs here though it belongs elsewhere", () => {
   });
 });
 
-describe("an agent whose store went back", () => {
+describe("an agent after an etcd restore", () => {
   const since = "2026-11-30T10:00:00Z";
   const settled = {
     since,
@@ -131,7 +131,7 @@ describe("an agent whose store went back", () => {
     beatsNow: new Map([["n2", "b1:2"]]),
   };
 
-  it("goes on when all members have said what runs on them since, and the controllers have gone by it", () => {
+  it("resumes when all members have reported their guests since, and the controllers have reconciled them", () => {
     assert.equal(returnWaitsFor(settled), undefined);
     const { condition: _condition, ...unsaid } = settled;
     assert.equal(returnWaitsFor(unsaid), undefined, "it saw the condition and it is gone");

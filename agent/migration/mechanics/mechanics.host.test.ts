@@ -384,7 +384,7 @@ for (const kind of KINDS)
     // Each case takes ten minutes there.
     if (IS_NESTED) return;
 
-    test("a move that is given up leaves the guest unharmed, and nothing else resumes it", async (t) => {
+    test("an aborted move leaves the guest unharmed, and nothing else resumes it", async (t) => {
       await start();
       const cancel = new AbortController();
       const first = moveOf(n1, n2);
@@ -465,7 +465,7 @@ for (const kind of KINDS)
       await assertUnharmed(n2);
     });
 
-    test("a target that hangs ends the move, and the guest goes on", async () => {
+    test("a target that hangs ends the move, and the guest keeps running", async () => {
       await start();
       const move = moveOf(n1, n2);
       const inMemory = Promise.withResolvers();
@@ -482,7 +482,7 @@ for (const kind of KINDS)
       assert.equal(await stateOn(n2), "Stopped");
     });
 
-    test("writes that an agent has held before it died go on", async () => {
+    test("writes that an agent held before it died are resumed", async () => {
       await start();
       const release = await n1.drivers.live.holdWrites(definition());
       assert.equal((await qmp(n1, "query-status")).status, "running");

@@ -82,7 +82,7 @@ describe("who is told what snapshots there are", () => {
     assert.equal(told(), "allowed");
   });
 
-  test("nobody while this node has not heard of the Guests", () => {
+  test("nobody before this node has listed the Guests", () => {
     age.guests = OUT_OF_TOUCH_MS + 1;
     assert.throws(() => told(), { reason: "OutOfTouch" });
   });
@@ -96,7 +96,7 @@ describe("who may connect", () => {
     assert.equal(admission.isMember(""), false);
   });
 
-  test("nobody, when the cluster was not heard of for too long or never", () => {
+  test("nobody when the cached cluster is stale or missing", () => {
     age.nodes = OUT_OF_TOUCH_MS;
     assert.equal(admission.isMember("n1"), true);
     age.nodes += 1;
@@ -139,7 +139,7 @@ describe("who may change a copy", () => {
     assert.equal(verdict(), "allowed");
   });
 
-  test("nobody, when the guests were not heard of for too long, though the nodes were", () => {
+  test("nobody when the cached guests are stale, though the nodes are current", () => {
     age.guests = OUT_OF_TOUCH_MS + 1;
     assert.throws(() => admission.mayReceive(100, "n1"), { reason: "OutOfTouch" });
   });

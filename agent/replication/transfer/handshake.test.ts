@@ -12,7 +12,7 @@ test("two agents speak the newest version that both know", () => {
   assert.throws(() => commonDialect("n2", { speaks: "all" }, DIALECTS), { reason: "ProtocolError" });
 });
 
-test("where there is none, it is said whose release is the older one, and what is to be done", () => {
+test("without a common version, the error names the older side and the remedy", () => {
   const refused = (older: string) => ({
     reason: "NoCommonProtocol",
     class: "transient",

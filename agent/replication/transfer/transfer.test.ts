@@ -361,7 +361,7 @@ describe("a stream", () => {
     assert.ok(taken === 8 * MIB + 1 && ahead < 2 * WINDOW_BYTES, `${ahead} bytes ahead`);
   });
 
-  test("shares a connection with the other calls of its session, and each of them is admitted anew", async () => {
+  test("shares a connection with the other calls of its session, and each of them is admitted again", async () => {
     storage.receive = shell("cat >/dev/null");
     const client = clientOf(n1);
     await client.session(async () => {
@@ -509,7 +509,7 @@ describe("a cut connection", () => {
   });
 });
 
-describe("who is heard", () => {
+describe("who is admitted", () => {
   test("a member", async () => {
     await clientOf(n1).describe([]);
     assert.deepEqual(await clientOf(n1).describe([volume]), [{ id: volume, exists: false, versions: [] }]);
@@ -700,7 +700,7 @@ describe("what may be asked", () => {
     await until("a member is still served", () => clientOf(n1).describe([]));
   });
 
-  test("what is no request is refused, and the server goes on", async () => {
+  test("an invalid request is refused, and the server keeps serving", async () => {
     assert.match(await ask(messageFrame({ version: 99, op: "ping" })), /ProtocolError.*same release/);
     for (const request of [
       null,

@@ -98,7 +98,7 @@ describe("the conflict table", () => {
 });
 
 describe("GuestLocks", () => {
-  it("runs transfers to different nodes together, and those to one node in turn", () => {
+  it("runs transfers to different nodes together, and those to one node one at a time", () => {
     const locks = new GuestLocks(new ManualClock());
     assert.ok(locks.tryAcquire("web1", { operation: "MigrationTransfer", name: "to n2", target: "n2" }));
     assert.ok(locks.tryAcquire("web1", { operation: "Replication", target: "n3" }));
@@ -106,7 +106,7 @@ describe("GuestLocks", () => {
     assert.equal(locks.whyBusy("web1", { operation: "Replication", target: "n2" }), "web1 is busy: migration to n2");
   });
 
-  it("admits no new run before a waiting request, until that gives up", async () => {
+  it("admits no new run before a waiting request, until that is cancelled", async () => {
     const locks = new GuestLocks(new ManualClock());
     locks.tryAcquire("web1", { operation: "Replication", target: "n2" });
     const abort = new AbortController();

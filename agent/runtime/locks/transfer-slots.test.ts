@@ -28,7 +28,7 @@ it("leaves a slot to incremental runs", () => {
   assert.deepEqual(admitted(1, "Migration", "Incremental", "Incremental"), [true, true, false]);
 });
 
-it("gives a free slot to a waiting migration first, and then to the schedulers in turn", async () => {
+it("gives a free slot to a waiting migration first, and then to the schedulers round-robin", async () => {
   const slots = new TransferSlots(() => 1);
   const order: string[] = [];
   let slot = slots.tryTake("Full");

@@ -129,7 +129,7 @@ describe("btrfs", { skip }, () => {
     await sh(`cmp ${there} ${(await on.here.activate(root, root.guest)).path}`);
   });
 
-  it("destroys no disk on the word of an old record, and lets no volume have another's snapshot", async () => {
+  it("destroys no disk on the basis of an old record, and lets no volume have another's snapshot", async () => {
     const { root } = await made(on, 146);
     const to = await snapshot(on.here, root, 1);
     await carry(on, root, { to });
@@ -144,7 +144,7 @@ describe("btrfs", { skip }, () => {
   });
 
   if (LONG)
-    it("is ended at every step of a failover and of the way back: the next agent goes on, and nothing is lost", async () => {
+    it("is ended at every step of a failover and of the way back: the next agent continues, and nothing is lost", async () => {
       for (let step = 0, isEnded = true; isEnded; step++) {
         const { root, path } = await made(on, 200 + step);
         const from = await snapshot(on.here, root, 1);

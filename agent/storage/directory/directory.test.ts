@@ -71,7 +71,7 @@ test("a disk that a deleted guest left is not the disk of a new one with its vmi
   assert.equal((await storage.activate(id, "u2")).path, path);
 });
 
-test("a disk of an earlier version goes on with the guest that has data, which it says then, and with no new one", async () => {
+test("a disk of an earlier version is assigned to the guest that has data, which it then records, and never to a new one", async () => {
   const id = { vmid: 103, volume: "root" };
   mkdirSync(`${folder}/vm-103-root`);
   writeFileSync(`${folder}/vm-103-root/disk.raw`, "precious");
@@ -103,7 +103,7 @@ test("what is found says whose it is; it is given only from one that it names", 
   assert.deepEqual(await listed(), [{ id: own, guest: "u2" }, { id: silent }]);
 });
 
-test("an image that was being copied when the host died is copied anew, and is never taken for the disk", async () => {
+test("an image that was being copied when the host died is copied again, and is never taken for the disk", async () => {
   writeFileSync(join(folder, "image.raw"), Buffer.alloc(MIB, 7));
   const id = { vmid: 101, volume: "root" };
   mkdirSync(join(folder, "vm-101-root"));
@@ -125,7 +125,7 @@ test("a path that is not there is a missing storage and is not made: a share may
   await assert.rejects(gone.inspect([root]), { reason: "StorageMissing" });
 });
 
-test("a path that is none is refused", () => {
+test("an invalid path is refused", () => {
   for (const path of ["", "relative", "/a/../b", "/", "/a/", "/a\n"]) {
     assert.throws(
       () => openStorage(localHost(), { name: "bad", type: "Directory", path }),

@@ -387,7 +387,7 @@ function branches(on: () => StoragesUnderTest): void {
   const kept = () => on().here.branches ?? assert.fail("it has none");
   const keptOf = async (vmid: number) => (await kept().list()).filter(({ volume }) => volume.vmid === vmid);
 
-  it("keeps what a guest wrote last, shows it read-only beside its base, and goes on without it", async () => {
+  it("keeps what a guest wrote last, shows it read-only beside its base, and continues without it", async () => {
     const { here, there, host } = on();
     const back = { ...on(), here: there, there: here };
     const { root, path } = await made(on(), 131);
@@ -416,7 +416,7 @@ function branches(on: () => StoragesUnderTest): void {
     assert.equal(await read(host, (await here.activate(root, root.guest)).path, 5), "other");
   });
 
-  it("shows a copy as it was, while the copy goes on", async () => {
+  it("shows a copy as it was, while the copy continues", async () => {
     const { here, there, host } = on();
     const back = { ...on(), here: there, there: here };
     const { root, path } = await made(back, 134);

@@ -110,7 +110,7 @@ test("a dataset that a deleted guest left is not the disk of a new one with its 
   await storage.requireGuest({ vmid: 9, volume: "none" }, "u2");
 });
 
-test("a dataset of an earlier version goes on with the guest that has data, which it says then, and with no new one", {
+test("a dataset of an earlier version is assigned to the guest that has data, which it then records, and never to a new one", {
   skip,
 }, async () => {
   const id = { vmid: 104, volume: "root" };
@@ -275,7 +275,7 @@ test("a dead daemon is a missing storage, never a missing volume", { skip }, asy
   await storage.activate(root, "u1");
 });
 
-test("names that would leave no room for snapshots are refused before anything is made", { skip }, async () => {
+test("names that are too long for snapshots are refused before anything is created", { skip }, async () => {
   const long = openStorage(zfs.host, { name: "long", type: "ZFS", dataset: `tank/${"d".repeat(140)}` });
   await assert.rejects(long.ensureVolume({ vmid: 1, volume: "v".repeat(63) }, { sizeBytes: MIB }), {
     reason: "InvalidName",

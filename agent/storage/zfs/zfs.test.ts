@@ -265,7 +265,7 @@ test("a pool without zstd still sends large blocks whole, and a refusal for spli
   assert.match(refusal.message, /spec.setAsideOnNodeName/);
 });
 
-test("only a dataset that does not exist is to be created", async () => {
+test("only a dataset that does not exist is created", async () => {
   for (const [stderr, reason, message] of [
     ["cannot open 'tank/guests': dataset does not exist", "StorageMissing", /create it/],
     ["cannot open 'tank': pool I/O is currently suspended", "StorageFailed", /suspended.*zpool status/],
