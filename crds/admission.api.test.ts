@@ -169,7 +169,7 @@ describe("agents", { skip }, () => {
       assert.equal(await write(pod, lease, claim("n1/boot-2", 4)), undefined);
     });
 
-    it("in epochs that nobody turns back or skips", async () => {
+    it("in epochs that never decrease or skip", async () => {
       await refused(write(controllers, lease, claim("n1/boot-2", 2)), /cannot fall from 4 to 2/);
       await refused(write(controllers, lease, claim("quorate-crm", 4)), /passes to "quorate-crm" without a new epoch/);
     });

@@ -51,7 +51,7 @@ describe("manifests that are applied again", { skip }, () => {
     });
   }
 
-  it("can name wishes that were met, others, or none, as soon as the guest has its place", async () => {
+  it("can name requests that were met, others, or none, once the guest is placed", async () => {
     const example = load(readFileSync(join(examples, "guest.yaml"), "utf8")) as { spec: { initialNodeName?: string } };
     const { initialNodeName: _, ...plain } = example.spec;
     const variants = [{ vmid: 100 }, { vmid: 100, initialNodeName: "n3" }, { initialNodeName: "gone" }, {}];

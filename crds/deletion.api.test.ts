@@ -90,7 +90,7 @@ describe("what is in use", { skip }, () => {
     );
   });
 
-  it("is not given up with a consent to another name", async () => {
+  it("is not released with a consent to another name", async () => {
     await run(["annotate", "namespace", "lab", "quorate.dev/allow-deletion=true"]);
     assert.match((await refusal("delete", "namespace", "lab")) ?? "(accepted)", /is in use/);
     await run(["annotate", "namespace", "lab", "quorate.dev/allow-deletion-"]);

@@ -101,7 +101,7 @@ test("every rule has a message for a person, without a full stop", () => {
   assert.deepEqual(dumb, []);
 });
 
-test("whatever a rule may look at is bounded, so that rules stay cheap", () => {
+test("whatever a rule may read is bounded, so that rules stay cheap", () => {
   const unbounded = offences((path, schema) => {
     if (/^[A-Za-z]+(\.(apiVersion|kind))?$/.test(path)) return false;
     if (schema.type === "array") return schema.maxItems === undefined;

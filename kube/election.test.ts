@@ -257,7 +257,7 @@ describe("leader election", () => {
     assert.equal(leaseEpoch(lease), 1);
   });
 
-  it("refuses times that leave a leader no room to stop in", () => {
+  it("refuses times that leave a leader no time to stop", () => {
     const times = { leaseMs: 10_000, renewDeadlineMs: 9_500, renewMs: 1_000 };
     const client = server.client({ cut: false, answersLost: false, delayMs: 0 });
     assert.throws(

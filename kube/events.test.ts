@@ -96,7 +96,7 @@ describe("an event recorder", () => {
     assert.equal(events().length, 2);
   });
 
-  it("writes an event anew when the server has forgotten it", async () => {
+  it("writes an event again when the server has forgotten it", async () => {
     recorder.event(moved);
     await clock.advance(1);
     stored.clear();
@@ -116,7 +116,7 @@ describe("an event recorder", () => {
     assert.equal(events().length, 13);
   });
 
-  it("tries again while the server is away, blocking no one, and writes the event when it is back", async () => {
+  it("tries again while the server is unreachable, blocking no one, and writes the event when it is back", async () => {
     error = new UnreachableError("ApiServerUnreachable", 0, "refused");
     recorder.event(moved);
     await clock.advance(3_000);
@@ -125,7 +125,7 @@ describe("an event recorder", () => {
     assert.equal(events().length, 1);
   });
 
-  it("drops what is refused and goes on with the next", async () => {
+  it("drops what is refused and continues with the next", async () => {
     error = new ForbiddenError("Forbidden", 403, "no");
     recorder.event(moved);
     await clock.advance(1);
@@ -163,7 +163,7 @@ describe("an event recorder", () => {
     assert.equal(events().length, 1);
   });
 
-  it("stop does not wait for a server that is away", async () => {
+  it("stop does not wait for a server that is unreachable", async () => {
     error = new UnreachableError("ApiServerUnreachable", 0, "refused");
     recorder.event(moved);
     const stopped = recorder.stop(2_000);

@@ -94,7 +94,7 @@ describe("a Lease on a real API server", { skip: whyNoControlPlane() ?? false, t
     assert.equal(held.epoch, 3);
   });
 
-  it("a restarted agent of the same boot goes on in its epoch; after a reboot a new one begins", async () => {
+  it("a restarted agent of the same boot continues in its epoch; after a reboot a new one begins", async () => {
     const before = agent("n1/boot-1");
     await before.acquire(undefined, () => false);
     const restarted = agent("n1/boot-1");
@@ -124,7 +124,7 @@ describe("a Lease on a real API server", { skip: whyNoControlPlane() ?? false, t
     assert.equal(held.epoch, 1);
   });
 
-  it("release gives it up at once, even after such a renewal", async () => {
+  it("release frees it at once, even after such a renewal", async () => {
     const held = agent();
     await held.acquire(undefined, () => false);
     await renewLease(client, await current(), { annotations: { other: "write of the same holder" } });

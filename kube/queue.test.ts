@@ -200,14 +200,14 @@ describe("a work queue", () => {
     assert.equal(runs.length, 3);
   });
 
-  it("repairs of the environment are looked for every second at first", async () => {
+  it("repairs of the environment are polled for every second at first", async () => {
     const q = start(failing("environment"));
     q.add("a");
     await clock.advance(7_000);
     assert.deepEqual(times(), [0, 1_000, 3_000, 7_000]);
   });
 
-  it("looks again after requeueAfterMs; a run in between starts that anew", async () => {
+  it("requeues after requeueAfterMs; a run in between restarts the delay", async () => {
     const q = start(async () => ({ requeueAfterMs: 60_000 }));
     q.add("a");
     await clock.advance(30_000);

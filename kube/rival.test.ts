@@ -31,7 +31,7 @@ describe("the Lease in another's hands", () => {
     assert.equal(rival.leftMs(), 0);
   });
 
-  it("the same Lease before and after a gap is not known to be unchanged: another led, and the store went back", async () => {
+  it("the same Lease before and after a gap is not known to be unchanged: another led, and etcd was restored", async () => {
     rival.read(lease(6, "a", 1));
     await clock.advance(10_000);
     rival.read(lease(6, "a", 1));

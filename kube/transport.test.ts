@@ -106,7 +106,7 @@ describe("requests", () => {
     assert.equal(requests.length, 2);
   });
 
-  it("give up at their time-out when the server stays too busy", async () => {
+  it("fail at their time-out when the server stays too busy", async () => {
     answer = (response) => json(response, 429, { message: "too many requests" }, { "retry-after": "2" });
     await assert.rejects(client.get(CONFIG_MAPS, KEY), (error: unknown) => {
       assert.ok(error instanceof UnreachableError);
@@ -196,7 +196,7 @@ describe("requests", () => {
     await assert.rejects(broken.get(CONFIG_MAPS, KEY), { reason: "CredentialsUnavailable" });
   });
 
-  it("go on with the credentials they have while the kubeconfig is half written", async () => {
+  it("continue with the credentials they have while the kubeconfig is half written", async () => {
     answer = (response) => json(response, 200, found);
     await client.get(CONFIG_MAPS, KEY);
     writeFileSync(join(folder, "kubeconfig"), "users: [");

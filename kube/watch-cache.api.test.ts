@@ -224,7 +224,7 @@ describe("a watch cache on a real API server", { skip: whyNoControlPlane() ?? fa
     await until("what no longer matches is gone", () => labelled.size === 0);
   });
 
-  it("lists anew when the history since its last event is gone from etcd, and tells what it missed", async () => {
+  it("relists when the history since its last event is gone from etcd, and reports what it missed", async () => {
     const clock = new ManualClock();
     const told: string[] = [];
     const metadata = (name: string) => ({ namespace: "default", name });

@@ -176,7 +176,7 @@ describe("a watch cache", () => {
     assert.equal(source.lists, 1);
   });
 
-  it("lists anew when the server has forgotten its place, and tells only what differs", async () => {
+  it("relists when its resource version has expired, and reports only what differs", async () => {
     source.objects = [configMap("same", 1), configMap("changes", 2), configMap("goes", 3)];
     await startWatching();
     changed = [];
@@ -190,7 +190,7 @@ describe("a watch cache", () => {
     assert.equal(await metric("relisted_total"), 2);
   });
 
-  it("comes back with growing waits while the server is away, at most 5 s, and resumes without a list", async () => {
+  it("comes back with growing waits while the server is unreachable, at most 5 s, and resumes without a list", async () => {
     await startWatching();
     await clock.advance(20_000);
     const broken = new UnreachableError("WatchBroken", 0, "connection reset");
@@ -254,7 +254,7 @@ describe("a watch cache", () => {
     assert.ok(source.watches.length < 20, `${source.watches.length} watches in 10 s`);
   });
 
-  it("lists anew every ten minutes, less a part", async () => {
+  it("relists every ten minutes, less a part", async () => {
     await startWatching();
     for (let i = 0; i < 60 * 60; i += 30) {
       await clock.advance(30_000);
@@ -288,7 +288,7 @@ describe("a watch cache", () => {
     assert.equal(source.probes, 1);
   });
 
-  it("lists anew after a stream that ended without a word of the objects", async () => {
+  it("relists after a stream that ended without any event", async () => {
     await startWatching();
     await clock.advance(25_000);
     source.send("end");
@@ -307,7 +307,7 @@ describe("a watch cache", () => {
     assert.deepEqual([source.lists, source.timeouts], [1, [30, 10]]);
   });
 
-  it("lists anew when it is asked to, whatever the stream says", async () => {
+  it("relists when it is asked to, whatever the stream says", async () => {
     await startWatching();
     source.objects = [configMap("a", 101)];
     source.revision = 101;
@@ -318,7 +318,7 @@ describe("a watch cache", () => {
     assert.equal(source.watching, true);
   });
 
-  it("lists anew, with its peers, when a server that was away comes back at an earlier place", async () => {
+  it("relists, with its peers, when a server that was unreachable comes back at an earlier place", async () => {
     source.objects = [configMap("a", 90), configMap("b", 95)];
     const client = source.client();
     const peer = new WatchCache({ client, type: CONFIG_MAPS, name: "peer", clock, log });
@@ -350,7 +350,7 @@ describe("a watch cache", () => {
     assert.equal(cache.get("default/a")?.metadata.resourceVersion, "101");
   });
 
-  it("an asked list waits for a server that is away, and ends with the cache", async () => {
+  it("an asked list waits for a server that is unreachable, and ends with the cache", async () => {
     await startWatching();
     source.listError = new UnreachableError("ApiServerUnreachable", 0, "refused");
     const asked = cache.relist();

@@ -11,14 +11,14 @@ function requireUptime(): void {
   assert.ok(before <= now + 1 && now <= after + 1, `${before} ${now} ${after}`);
 }
 
-test("the host's clock is its uptime, at each question anew", async () => {
+test("the host's clock is its uptime, read at each call", async () => {
   for (let i = 0; i < 3; i++) {
     requireUptime();
     await timePasses(30, "another moment is asked for");
   }
 });
 
-test("goes on when what it reads from is broken, or has become another file", () => {
+test("continues when what it reads from is broken, or has become another file", () => {
   systemClock.elapsedMs();
   const descriptor = () =>
     readdirSync("/proc/self/fd").find((fd) => {

@@ -78,7 +78,7 @@ describe("a request is unsound", () => {
     assert.ok("problem" in asked, JSON.stringify(asked));
     return asked.problem;
   };
-  test("when it is none", async () => assert.match(await problem("hello"), /no PKCS #10/));
+  test("when it is invalid", async () => assert.match(await problem("hello"), /no PKCS #10/));
   test("when it was changed after it was signed", async () => {
     const raw = Buffer.from(x509.PemConverter.decodeFirst(await requestFor(nodeName)));
     raw.write("9", raw.indexOf("n1") + 1);

@@ -8,7 +8,7 @@ import { planCleanUp } from "./controller.ts";
 const session = (name: string, nodeName: string, status?: object) =>
   ({ metadata: { namespace: "lab", name, uid: name }, spec: { nodeName }, status }) as ConsoleSession;
 
-test("a session that is served stays until the time limit; the others go at the second look", () => {
+test("a session that is served stays until the time limit; the others are deleted at the second reconcile", () => {
   const served = session("served", "n1", { publicKey: "k" });
   const others = [session("unanswered", "n1"), session("lost", "n2", { publicKey: "k" }), session("typo", "n9")];
   const agents = new Map<string, AgentReport>([

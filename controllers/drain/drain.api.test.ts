@@ -174,7 +174,7 @@ describe("kubectl drain", { skip: whyNoControlPlane() ?? whyNotAvailable(["helm"
     await assert.rejects(client.mergePatch(CLUSTER_NODES, { namespace, name: "n1" }, reboot, as), /may not reboot/);
   });
 
-  it("the pod goes with its ClusterNode, and all goes when the feature is turned off", async () => {
+  it("the pod is deleted with its ClusterNode, and everything is when the feature is disabled", async () => {
     await admin.delete(CLUSTER_NODES, { namespace, name: "n1" });
     await until("no pod on n1", async () => (await pod()) === undefined);
     await running?.stop();

@@ -63,7 +63,7 @@ describe("a vmid", () => {
     for (const used of ["100-", "a", "104-100", "100,,101", " "])
       assert.throws(() => allocateVmids([guest("a")], range, used), { reason: "UsedVmidsUnreadable" }, used);
   });
-  test("is none that was used in any history of guests that come and go", () => {
+  test("is never reused in any history of created and deleted guests", () => {
     const some = fc.array(fc.tuple(fc.integer({ min: 98, max: 110 }), fc.boolean()), { maxLength: 10 });
     fc.assert(
       fc.property(some, (steps) => {

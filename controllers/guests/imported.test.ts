@@ -70,7 +70,7 @@ describe("a machine that other software has run", () => {
       /last snapshot 2026-01-01T10:00:00Z, written since.* n1, n2, n3 could not be asked/,
     ));
 
-  it("does not go on from half an import, and without importedFrom needs consent too", () => {
+  it("does not continue from half an import, and without importedFrom needs consent too", () => {
     const found = [disk(), disk({ volume: "sata0", uid: "old" })].map((what) => ({ node: "n1", what }));
     assert.match(
       adoptGuest(guestWith(), [], found),

@@ -119,7 +119,7 @@ describe("templates, with the chart's roles and policies", {
     );
   });
 
-  it("a guest that is deleted and applied again gets what its host remembers, unless it is made anew", async () => {
+  it("a guest that is deleted and applied again gets what its host remembers, unless it is recreated", async () => {
     for (const [name, vmid, isNew] of [
       ["web3", 103, false],
       ["web4", 104, true],

@@ -206,7 +206,7 @@ describe("a stopped guest with disks on several nodes", () => {
   });
 });
 
-describe("a guest that was made anew", () => {
+describe("a guest that was recreated", () => {
   const old = { ...disk, uid: "old" };
   const guests = [{ name: "web", running: false, vmid: 100, uids: ["old"] }];
   const told = { spec: { volumes: ROOT }, hosts: { n1: {}, n2: { guests, disks: [old] } } };

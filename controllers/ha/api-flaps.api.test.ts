@@ -80,7 +80,7 @@ describe("an API server that comes and goes after an outage", { skip, timeout: 9
     await worlds?.stop();
   });
 
-  it("has only the host fenced that died, no earlier than the fence delay after it came back for good", async () => {
+  it("fences only the host that died, no earlier than the fence delay after it became stable again", async () => {
     const { controlPlane } = worlds;
     const cluster = await world.get(CLUSTERS, "lab");
     const { items: nodes } = await world.client.list(CLUSTER_NODES, { namespace: "flaps" });

@@ -15,7 +15,7 @@ describe("the disarm that a leader finds", () => {
     conditions: [{ type: "Armed", status: "False", reason, message, lastTransitionTime: "" }],
   });
 
-  it("is what the status says, however the condition words it", () => {
+  it("is read from the status, whatever the condition's message", () => {
     const disarm = { mode: "Ignore", phase: "Disarming", agreed: true } as const;
     assert.deepEqual(found({ ...armed("DisarmAgreed", "in other words"), disarm }), disarm);
   });

@@ -29,7 +29,7 @@ test("a guest that would lose too much waits for its node or for a person's cons
   assert.deepEqual(world.failures, []);
 });
 
-test("a copy on a node that the group forbids is none, and a metric says so", async () => {
+test("a copy on a node that the group forbids does not count, and a metric reports it", async () => {
   const world = new CrmWorld({ server: memoryServer(), namespace: "group", nodes: ["n1", "n2", "n3"] });
   await world.start();
   const spec = { nodes: [{ name: "n1" }, { name: "n2" }], enforcement: "Required" };

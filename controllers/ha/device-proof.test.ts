@@ -45,7 +45,7 @@ describe("a host may be switched off", () => {
   });
 });
 
-test("a person's wish holds for one boot of the host, and not for long", () => {
+test("a user's request holds for one boot of the host, and not for long", () => {
   const until = "2026-01-01T00:05:00Z";
   const requested = (request: object, held = lease(), at = "2026-01-01T00:04:59Z") => {
     const annotations = {

@@ -105,7 +105,7 @@ describe("a lost host with fence devices", () => {
     assert.equal((await order(lab))?.level, 2);
   });
 
-  it("is switched off anew for another leader, who believes no earlier answer", async () => {
+  it("is switched off again for another leader, who believes no earlier answer", async () => {
     const lab = await labWith({ mode: "Hardware" });
     lab.members = cut;
     await lab.pass(10);
@@ -240,7 +240,7 @@ describe("with afterSuccess None", () => {
     assert.equal(await startedOn(lab), "n2");
   });
 
-  it("they go on where they were when their host is back", async () => {
+  it("they resume where they were when their host is back", async () => {
     const lab = await labWith({ mode: "Watchdog", afterSuccess: "None" });
     await lab.answer("web", "n1");
     lab.members = cut;

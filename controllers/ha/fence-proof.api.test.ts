@@ -97,7 +97,7 @@ describe("the proof of a fence, as ClusterNode.status shows it", { skip }, () =>
     assert.equal((await node(made)).status?.votes, 1, "what others wrote stays");
   });
 
-  it("is the word of a fence device, which an agent is asked to use", async () => {
+  it("is the report of a fence device, which an agent is asked to use", async () => {
     const made = await world("device");
     const devices = [{ name: "ipmi", agent: "fence_ipmilan", parameters: { ip: "10.9.0.1" } }];
     const spec = { fencing: { mode: "Hardware", devices } };

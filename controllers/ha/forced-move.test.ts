@@ -62,7 +62,7 @@ async function cluster(ha?: object) {
 }
 
 describe("a forced Migration of a guest without HA", () => {
-  it("waits for the word that the host is off, has the guest started, and shows the age", async () => {
+  it("waits for the confirmation that the host is off, has the guest started, and shows the age", async () => {
     const { world, lose, force, confirmOff, seen } = await cluster();
     await lose();
     assert.equal(await force(), "SourceNotProvenOff n1");
@@ -88,7 +88,7 @@ describe("a forced Migration of a guest without HA", () => {
     assert.equal(await seen(300), "StartFailed n3");
   });
 
-  it("trusts neither a Lease that was given back, nor a word from before the host returned", async () => {
+  it("trusts neither a released Lease, nor a confirmation from before the host returned", async () => {
     const { world, lose, force, confirmOff, lease, seen } = await cluster();
     world.annotations.clear();
     await lose();
@@ -170,7 +170,7 @@ describe("a forced Migration of a guest under HA", () => {
 });
 
 describe("a forced Migration after other commands", () => {
-  it("does not rest on a word that came out of a backup", async () => {
+  it("does not rely on a confirmation that was restored from a backup", async () => {
     const { world, lose, force, confirmOff, seen } = await cluster();
     await lose();
     await confirmOff();

@@ -14,7 +14,7 @@ import { leaseEpoch, leaseHolder } from "../../kube/index.ts";
 import { checkFence } from "../../plugin/failover/prove.ts";
 import { MemoryLab, namespace } from "./testing/memory-lab.ts";
 
-describe("the guest of a host that is off for good, where time proves nothing", () => {
+describe("the guest of a host that is off permanently, where time proves nothing", () => {
   const saysOff = async (lab: MemoryLab, node = "n1") => {
     const held = await lab.lease(node);
     assert.ok(held);

@@ -36,7 +36,7 @@ describe("what a leader knew of a guest, its successor knows", { skip }, () => {
     await made.until("the second failover", async () => (await web1(made))?.nodeName === "n3", 60);
   });
 
-  it("a leader that begins anew after a failed write gives no command the uid of an earlier one", async () => {
+  it("a leader that starts over after a failed write gives no command the uid of an earlier one", async () => {
     const made = await world("uids");
     const meaning = new Map<string, string>();
     const note = async () => {

@@ -255,7 +255,7 @@ describe("the votes of a proof", () => {
   });
 });
 
-describe("a node whose object was made anew, with another id than its corosync has", () => {
+describe("a node whose object was recreated, with another id than its corosync has", () => {
   const recreate = () => {
     const watched = new Three();
     watched.nodes = [clusterNode("n1", 4, {}), ...watched.nodes.slice(1)];
@@ -333,7 +333,7 @@ describe("a proof that is judged once more, by Leases as the store has them", ()
     assert.equal(judged({}, { quorumOverride: true }).proven, false);
   });
 
-  test("leaves the observation as it was: the next look is at the streams again", () => {
+  test("leaves the observation unchanged: the next one reads the streams again", () => {
     const cut = new Three().lose(without1);
     const { input } = cut;
     cut.observer.confirm("n1", { ...input, leases: [] }, cut.now);
@@ -363,7 +363,7 @@ test("a node that says that its host lives on longer is fenced later, and keeps 
   );
 });
 
-test("the last word of a host that died before it could go on is no sign that the store went back, and a write of the controllers makes it none", () => {
+test("the last report of a host that died before it could resume does not indicate an etcd restore, even after a write of the controllers", () => {
   const observer = new LeaseObserver();
   observer.setTimings({ fenceDelay: 20_000, leaseDuration: 16_000, reportFreshness: 6_000 });
   const lease = (beat: number, renewTime: number, holder = "n1/boot"): Lease => ({

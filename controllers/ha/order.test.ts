@@ -107,7 +107,7 @@ describe("a leader", () => {
     });
   }
 
-  it("goes on from a binding whose record was not written, after it has read all anew", async () => {
+  it("continues from a binding whose record was not written, after rereading all objects", async () => {
     let isRefused = true;
     const { made, calls } = await world(({ kind, verb, body }) => {
       if (isRefused && kind === "HAResource" && verb === "applyStatus" && (body.status.nodeName ?? "n1") !== "n1")

@@ -24,7 +24,7 @@ const statusOf = (write: ApplyWrite | undefined) =>
   (write?.object as { status?: HAResourceStatus } | undefined)?.status;
 
 describe("an HAResource that is not under HA yet", () => {
-  it("says what it lacks where people look: state, message and conditions", () => {
+  it("reports what it lacks in state, message and conditions", () => {
     const [write] = said({ guests: [] });
     const { state, message, observedGeneration, conditions = [] } = statusOf(write) ?? {};
     assert.deepEqual([state, observedGeneration], ["Queued", 2]);
@@ -49,7 +49,7 @@ describe("an HAResource that is not under HA yet", () => {
     assert.deepEqual([ready?.status, ready?.reason], ["Unknown", "NotQuorate"]);
   });
 
-  it("is none that was taken under HA, just now or before, or that is to be left alone", () => {
+  it("is never a guest that is or was under HA, or that is ignored", () => {
     assert.deepEqual(said({ taken: true }), []);
     assert.deepEqual(said({ guests: [], status: { state: "Started" } }), []);
     assert.deepEqual(said({ guests: [], spec: { state: "Ignored" } }), []);

@@ -251,7 +251,7 @@ describe("rounds of a quiet cluster", () => {
     assert.equal(behind.reads, 9, "what was not written is decided again from what is there");
   });
 
-  it("that fail again and again read all anew once a second", async () => {
+  it("that fail repeatedly reread all objects once a second", async () => {
     const failing = await atRest();
     failing.nodeState = "Unknown";
     failing.fails = true;
@@ -271,7 +271,7 @@ describe("rounds of a quiet cluster", () => {
     assert.equal(failing.reads, 0, "it has begun");
   });
 
-  it("begin anew when a write of an earlier leader arrives after this one has read", async () => {
+  it("start over when a write of an earlier leader arrives after this one has read", async () => {
     const quiet = await atRest();
     quiet.reads = 0;
     quiet.version = 2;
@@ -284,7 +284,7 @@ describe("rounds of a quiet cluster", () => {
     assert.equal(quiet.reads, 3, "once");
   });
 
-  it("begin anew with a new leadership", async () => {
+  it("start over with a new leadership", async () => {
     const quiet = await atRest();
     quiet.crm.forget();
     assert.equal(quiet.crm.needsRound(), true);

@@ -19,7 +19,7 @@ const ready = ({ result = {}, guest = {}, gone = false, heard = true, wanted = "
   return `${status} ${reason}`;
 };
 
-test("a guest is ready when its agent has answered the current command, says that it runs there, and is heard", () => {
+test("a guest is ready when its agent is alive, has answered the current command, and reports it running", () => {
   assert.equal(ready({}), "True Started");
   for (const result of [{ uid: "1-a.0" }, { nodeName: "n2" }, { outcome: "Failed" }])
     assert.equal(ready({ result }), "False NotAnswered", JSON.stringify(result));

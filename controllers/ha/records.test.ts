@@ -59,7 +59,7 @@ describe("a guest in Error", () => {
     assert.match(message, /kubectl patch guest web -n lab .*--subresource=status .*"nodeName":"n2"/);
   });
 
-  it("says what failed where the binding is right, or there is none", () => {
+  it("reports what failed when the binding is correct or absent", () => {
     for (const owner of ["n2", undefined]) assert.equal(error(owner)?.reason, "Failed");
   });
 });

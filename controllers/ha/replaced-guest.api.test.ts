@@ -73,7 +73,7 @@ describe("a guest that failed over and is replaced by a file with its old node",
     assert.deepEqual([(await web1(world))?.state, (await web1(world))?.nodeName], ["Error", "n2"]);
   });
 
-  it("is taken under HA anew when only its HAResource was made anew, even between two looks", async () => {
+  it("is taken under HA again when only its HAResource was recreated, even between two observations", async () => {
     const world = await failedOver("resource-replaced");
     await remove(world, "haresource");
     await world.apply([{ kind: "HAResource", metadata: { name: "web1" }, spec: {} }]);

@@ -167,7 +167,7 @@ function leaseOf(name: string, { holder, beat, guests, members, wentBack }: Held
 describe("after a restore", () => {
   // n3 runs web, and its device can not be set below a minute. In the backup n3 was off in order and web was on n1. n3 is cut off as
   // the store goes back; its host resets 70 s later.
-  test("a node that is away, and whose host lives on longer than the others, is waited for as long as it lives", () => {
+  test("an unreachable node whose host survives longer than the others is waited for as long as it lives", () => {
     const world = new Restored({}, "n1");
     world.observer.setTimings(COMMON, new Map([["n3", { ...COMMON, fenceDelay: 72_000 }]]));
     world.pass(5, ["n1", "n2", "n3"]);
@@ -195,7 +195,7 @@ describe("after a restore", () => {
   });
 
   // web runs on n2. The first backup is compared, and n3's agent is waited for; then an older one is put back, in which web ran on n1.
-  test("a second restore while the first is compared begins the comparison anew: Leases of a backup are nobody's word", () => {
+  test("a second restore during the comparison restarts it: Leases from a backup count as no report", () => {
     const world = new Restored({}, "n2");
     world.renew("n2", { guests: ["web"] });
     world.pass(5, ["n1", "n2", "n3"]);
@@ -221,7 +221,7 @@ describe("after a restore", () => {
 
   // n2's stream of the Cluster began again only when all was settled, and its host's clock is some seconds ahead: it has not seen the
   // condition True, and takes the time of its end for an earlier one. It waits, begins nothing, and nobody tells it anything more.
-  test("an agent that goes on to say that the store went back is told once more that all is settled", () => {
+  test("an agent that keeps reporting an etcd restore is notified again that all is settled", () => {
     const world = new Restored({}, "n1");
     world.pass(5, ["n1", "n2", "n3"]);
     for (const name of ["n1", "n2", "n3"]) world.renew(name, { beat: 10 });
@@ -257,7 +257,7 @@ describe("after a restore", () => {
 
   // The cluster was disarmed after the backup: no watchdog is armed anywhere, and the guests run. The restored store knows nothing of it.
   // n3 runs web, and is cut off before its agent could arm: nothing ends web there, ever.
-  test("a guard that only the backup speaks of proves nothing for a node that is away", () => {
+  test("a guard that only the backup speaks of proves nothing for a node that is unreachable", () => {
     const world = new Restored({}, "n3");
     world.renew("n3", { guests: ["web"] });
     world.pass(5, ["n1", "n2", "n3"]);
@@ -269,7 +269,7 @@ describe("after a restore", () => {
     assert.deepEqual(taken, []);
   });
 
-  test("time under a quorum override proves nothing for a node that is away", () => {
+  test("time under a quorum override proves nothing for a node that is unreachable", () => {
     const world = new Restored({}, "n1");
     world.pass(5, ["n1", "n2", "n3"]);
     world.quorumOverride = true;

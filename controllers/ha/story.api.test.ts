@@ -71,7 +71,7 @@ describe("kubectl describe haresource", { skip }, () => {
     assert.deepEqual(times, [...times].sort());
   });
 
-  it("says of a guest that was given up what failed and what to do, and that way leads out", async () => {
+  it("reports what failed for a guest in Error and what to do, and that remedy works", async () => {
     world.obeys = false;
     await world.pass(2);
     const { command, nodeName: node = "" } = (await web1()) ?? {};

@@ -27,7 +27,7 @@ describe("a command and its answer", { skip }, () => {
     await worlds?.stop();
   });
 
-  it("are never those of another CRM: with the Cluster made anew, no guest is bound elsewhere while it runs", async () => {
+  it("are never those of another CRM: with the Cluster recreated, no guest is bound elsewhere while it runs", async () => {
     const world = await worlds.world({ namespace: "anew", nodes: NODES });
     for (const name of NAMES) await world.guest(name, "n1");
     for (const name of NAMES) await world.until(`${name} runs`, () => settled(world, name, "n1"));
@@ -59,7 +59,7 @@ describe("a command and its answer", { skip }, () => {
     for (const name of NAMES.slice(0, 3)) await world.until(`${name} arrives`, () => settled(world, name, "n3"));
   });
 
-  it("belong together: a result that was left from before, or that another node's agent wrote, is none", async () => {
+  it("belong together: a result that is left over, or that another node's agent wrote, is ignored", async () => {
     const world = await worlds.world({ namespace: "left", nodes: NODES });
     await world.guest("s1", "n1");
     await world.until("s1 runs", () => settled(world, "s1", "n1"));

@@ -64,7 +64,7 @@ describe("objects that are there before their Cluster", { skip }, () => {
     await controlPlane?.stop();
   });
 
-  it("say at the first look that there is none, whatever their kind", async () => {
+  it("report at the first reconcile that there is no cluster, whatever their kind", async () => {
     await applyAll(controlPlane, namespace, [
       { kind: "ClusterNode", metadata: { name: "n1" }, spec: {} },
       ...guest("web"),

@@ -43,7 +43,7 @@ const cluster = (status: object): Cluster => ({ metadata: { name: "lab" }, spec:
 describe("objects in a namespace without a Cluster", () => {
   const kinds = ["guests", "resources", "groups", "rules"];
   for (const kind of kinds)
-    it(`say so at the first look: ${kind}`, () => {
+    it(`report it at the first reconcile: ${kind}`, () => {
       const [write, ...more] = writes({ [kind]: [object()] });
       assert.equal(ready(write), 'False ClusterNotFound: no Cluster in namespace "lab"; apply one first');
       assert.deepEqual(more, []);
@@ -51,7 +51,7 @@ describe("objects in a namespace without a Cluster", () => {
       assert.deepEqual(writes({ [kind]: [object(statusIn(write).status)] }), [], "once");
     });
 
-  it("say so at the first look: migrations, which have not failed for that", () => {
+  it("report it at the first reconcile: migrations, without failing them", () => {
     const [write, ...more] = writes({ migrations: [object()] });
     assert.match(ready(write, "Succeeded"), /^Unknown ClusterNotFound: no Cluster in namespace "lab"/);
     assert.deepEqual(more, []);
@@ -74,7 +74,7 @@ describe("objects in a namespace without a Cluster", () => {
     assert.deepEqual(statusIn(write).status.conditions.at(-1), error);
   });
 
-  it("leave the word to the agent that has spoken of a guest, and to the end of a migration", () => {
+  it("leave the status to an agent that has reported on a guest, and to the end of a migration", () => {
     const running = { conditions: [{ type: "Ready", status: "True", reason: "Running", message: "" }] };
     assert.deepEqual(writes({ guests: [object(running)] }), []);
     assert.deepEqual(writes({ migrations: [object({ state: "Succeeded" })] }), []);

@@ -47,7 +47,7 @@ test("a lock is spelled as HA decisions spell it, however its holder did", () =>
   for (const [lock, known] of Object.entries(locks)) assert.equal(lockOf(lock), known);
 });
 
-describe("a guest under HA whose Guest is away", () => {
+describe("a guest under HA whose Guest is missing", () => {
   const wanted = { ...(object("HAResource", "web", {}) as HAResource), status: { state: "Started", nodeName: "n2" } };
   const away = (resource: unknown, guests: readonly unknown[] = []) => [
     ...(view([resource], guests).withoutGuest ?? []),

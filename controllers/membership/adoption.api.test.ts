@@ -225,7 +225,7 @@ describe("a cluster whose objects are deleted and applied again", { skip }, () =
     assert.equal(await published(), undefined);
   });
 
-  it("with consent it goes on: the same members, ids, version, key, vmids, jobs, and its guest where it runs", async () => {
+  it("with consent it continues: the same members, ids, version, key, vmids, jobs, and its guest where it runs", async () => {
     const before = loads();
     const { metadata } = await must(client, CLUSTERS, namespace, "lab");
     assert.notEqual(metadata.uid, old.cluster);

@@ -211,7 +211,7 @@ describe("the membership controller", { skip }, () => {
     assert.deepEqual(agents.get("n4")?.loaded, [2, 3]);
   });
 
-  it("says which node has no address on a link, and goes on without it", async () => {
+  it("says which node has no address on a link, and continues without it", async () => {
     await applyAll(controlPlane, namespace, [node("n5")]);
     host(5, ["10.6.0.5/24", "192.168.1.5/24"]);
     const complaint = /ClusterNode "n5", link 1: no address in 10\.6\.1\.0\/24; it has 10\.6\.0\.5, 192\.168\.1\.5/;

@@ -25,11 +25,11 @@ function pairs(nodes: readonly ClusterNode[], silent: readonly string[] = []): s
   return deafPairs(configured, nodes, alive).map(({ names, heardBy }) => `${names.join("-")} ${heardBy.join()}`);
 }
 
-describe("a pair of hosts that do not hear each other", () => {
-  test("is named with those who hear both", () => {
+describe("a pair of hosts that cannot reach each other", () => {
+  test("is named together with the hosts that reach both", () => {
     assert.deepEqual(pairs([host(1, [3], [3]), host(2, [], []), host(3, [1], [1])]), ["n1-n3 n2"]);
   });
-  test("hears each other as long as one link is left", () => {
+  test("counts as connected as long as one link is left", () => {
     assert.deepEqual(pairs([host(1, [3], []), host(2, [], []), host(3, [1], [])]), []);
     assert.deepEqual(pairs([host(1, [3], [2]), host(2, [], [1]), host(3, [1], [])]), []);
   });
@@ -37,10 +37,10 @@ describe("a pair of hosts that do not hear each other", () => {
     assert.deepEqual(pairs([host(1, [3]), host(2, [3]), host(3, [1, 2])]), []);
     assert.deepEqual(pairs([host(1, [3]), host(2, [3]), host(3)]), []);
   });
-  test("is named also where corosync of one of them answers nobody, because it goes on to seek a membership", () => {
+  test("is named also where corosync of one of them answers nobody, because it keeps seeking a membership", () => {
     assert.deepEqual(pairs([host(1, [3]), host(2, []), host(3)]), ["n1-n3 n2"]);
   });
-  test("needs the word of both while both agents speak: one may only be the first to notice a host that goes", () => {
+  test("needs the reports of both while both agents report: one may only be the first to notice a host that goes", () => {
     const nodes = [host(1, [3]), host(2, []), host(3, [])];
     assert.deepEqual(pairs(nodes), []);
     assert.deepEqual(pairs(nodes, ["n3"]), ["n1-n3 n2"]);
@@ -66,7 +66,7 @@ describe("a pair is told of", () => {
     assert.deepEqual([first.isNew, early.isNew, due.isNew], [[], [], [true]]);
     assert.deepEqual(observe(11_000, due.memory).isNew, [false]);
   });
-  test("anew when it had ended", () => {
+  test("again after it had ended", () => {
     const due = observe(10_000, observe(0).memory);
     const ended = lastingPairs([], due.memory, describePair(pair), 11_000).memory;
     assert.deepEqual(observe(12_000, ended, describePair(pair)).isNew, []);

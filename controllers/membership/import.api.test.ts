@@ -104,7 +104,7 @@ describe("a corosync cluster that others made is imported", { skip }, () => {
     assert.equal(now.version, 7);
   });
 
-  it("a host whose cluster is given up gets a new key, in a cluster of the same name too", async () => {
+  it("a host whose cluster is abandoned gets a new key, in a cluster of the same name too", async () => {
     const fresh = "fresh";
     await controlPlane.kubectl(["create", "namespace", fresh]);
     const agent = new FakeAgent({

@@ -227,7 +227,7 @@ describe("a cluster", () => {
     await life.end();
   });
 
-  it("gives a host whose agent was away the whole time to load a change, from its return on", async () => {
+  it("gives a host whose agent was unreachable the whole time to load a change, from its return on", async () => {
     const life = new Life();
     const { client, clock } = life;
     const stop = await life.begin();
@@ -254,7 +254,7 @@ describe("a cluster", () => {
     await life.end();
   });
 
-  it("at rest costs no request, and goes on with the key and configuration that another leader made", async () => {
+  it("at rest costs no request, and continues with the key and configuration that another leader made", async () => {
     const life = new Life();
     const stop = await life.begin();
     await life.apply(["n1", "n2", "n3"]);

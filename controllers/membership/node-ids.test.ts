@@ -43,7 +43,7 @@ describe("the id of a node", () => {
     assert.deepEqual(ids([node("b", 1)], { former }), { problems: ["b DuplicateNodeId"] });
   });
 
-  it("is not given while a host that was not heard may run this cluster", () => {
+  it("is not given while a host that has not reported may run this cluster", () => {
     assert.deepEqual(ids([node("a"), node("b", 2), node("c", undefined, 3)], { awaitsHosts: true }), {
       c: 3,
       problems: [],

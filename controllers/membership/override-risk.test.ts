@@ -23,7 +23,7 @@ test("ordinary changes put no node at risk, however late it loads them", () => {
   assert.deepEqual(reconcile(settled, 5, [5, 4, undefined]).overrideRisk, { version: 0 });
 });
 
-test("every node is at risk from an override until it reports a later version, heard under it or not", () => {
+test("every node is at risk from an override until it reports a later version, whether or not it reported during the override", () => {
   const during = reconcile(settled, 5, [4, 4, 4], 1);
   assert.deepEqual(during.overrideRisk, { version: 5, nodeNames: ALL });
   const after = reconcile(during, 6, [6, 5, 4]);

@@ -298,7 +298,7 @@ describe("problems are named", () => {
     });
     assert.match(found(plan, "Member", "n4") ?? "", /^False MixedFamilies/);
   });
-  test("a check that failed on the host, unless it is to be ignored", () => {
+  test("a check that failed on the host, unless it is ignored", () => {
     const prechecks = [
       { name: "NoGuests", passed: true },
       { name: "Ports", passed: false, reason: "Pending", message: "the ports are being tested" },
@@ -420,7 +420,7 @@ describe("problems are named", () => {
       /^False NodeHasTooManyVotes: without n1/,
     );
   });
-  test("topology names hosts that do not hear each other, before all else", () => {
+  test("topology names hosts that cannot reach each other, before all else", () => {
     const deafPairs = [{ names: ["n1", "n3"] as const, heardBy: ["n2"], isNew: true }];
     const nodes = [node(1, { votes: 3 }, runs(1)), node(2, {}, runs(1)), node(3, {}, runs(1))];
     assert.match(
@@ -876,7 +876,7 @@ describe("ids before the first configuration", () => {
       ({ nodeId }) => nodeId ?? [],
     );
 
-  test("come at once when every host has been heard", () => {
+  test("come at once when every host has reported", () => {
     assert.equal(given({ agentsForMs: 0 }).length, 3);
   });
   test("wait for a host whose status is there and whose Lease is not: what it runs may give all of them ids", () => {
@@ -892,7 +892,7 @@ describe("ids before the first configuration", () => {
 
 describe("a ClusterNode that was applied again while its corosync runs", () => {
   const start = settled();
-  test("gets the id that it has in what is published, or by the word of the members", () => {
+  test("gets its id from the published configuration, or from the members' reports", () => {
     const nodes = start.nodes.map((each) => (each.metadata.name === "n2" ? withoutId(each) : each));
     assert.equal(planMembership({ ...start, nodes }).nodeStatuses.get("n2")?.nodeId, 2);
     const said: AgentReport = {
@@ -957,7 +957,7 @@ describe("nodes in a namespace without a Cluster", () => {
   const plan = (nodes: ClusterNode[], more: Partial<View> = {}) =>
     planMembership(view({ clusters: [], nodes, ...more }));
 
-  test("say so at the first look, and whether their agents are there", () => {
+  test("report it at the first reconcile, and whether their agents are alive", () => {
     const seen = plan([node(1)]);
     assert.equal(found(seen, "Ready", "n1"), 'False ClusterNotFound: no Cluster in namespace "lab"; apply one first');
     assert.match(found(seen, "AgentReady", "n1") ?? "", /^True/);

@@ -94,7 +94,7 @@ describe("a cluster that loses its quorum", { skip }, () => {
     assert.deepEqual(await told(), []);
   });
 
-  it("names two hosts that do not hear each other, and tells of them once, whichever controllers lead", async () => {
+  it("names two hosts that cannot reach each other, and emits one event, whichever controllers lead", async () => {
     const deaf = async () =>
       (await client.list(EVENTS, { namespace })).items.filter(({ reason }) => reason === "HostsDeaf");
     const topologyIs = (wanted: string) =>

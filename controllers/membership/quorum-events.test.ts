@@ -45,7 +45,7 @@ describe("people are told of the quorum", () => {
     assert.deepEqual(told("Quorate", ["Quorate"]), []);
   });
 
-  test("not while a cluster is formed, and not by a minority's word", () => {
+  test("not while a cluster is formed, and not on a minority's report", () => {
     assert.deepEqual(told(undefined, ["NotFormed", "NoReports", "NotQuorate", "Quorate"]), []);
     assert.deepEqual(told("Quorate", ["ReportsInMinority", "Quorate"]), []);
     assert.deepEqual(told("Quorate", ["NotQuorate", "ReportsInMinority", "Quorate"]), ["QuorumLost", "Quorate"]);

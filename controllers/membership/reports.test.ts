@@ -49,7 +49,7 @@ describe("the membership that is agreed on", () => {
     assert.equal(summary([1, 1], [report(1, [1])], 1)?.byMajority, true);
     assert.equal(summary([1, 1], [report(1, [1], false)], 1)?.byMajority, false);
   });
-  test("is none without reports", () => assert.equal(summary([1, 1], []), undefined));
+  test("is absent without reports", () => assert.equal(summary([1, 1], []), undefined));
   test("does not mix reporters that are in between two rings", () =>
     assert.equal(
       summary([1, 1, 1], [report(1, [1, 2, 3], true, "1.4"), report(2, [1, 2, 3], true, "1.8")])?.byMajority,

@@ -420,7 +420,7 @@ describe("cipher and hash", () => {
 });
 
 describe("a member that does not take a change", () => {
-  test("makes it revert after a while, and other changes go on", () => {
+  test("makes it revert after a while, and other changes continue", () => {
     const world = new World(3);
     world.settle();
     world.host("n2").loads = false;

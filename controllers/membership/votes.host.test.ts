@@ -17,7 +17,7 @@ function confOf(version: number, ...others: readonly number[]): string {
   return renderCorosync({ clusterName: "pair", cipher: "aes256", hash: "sha256", ...times, links, nodes }, version);
 }
 
-test("the second host gets its vote and gives it up, whichever host loads that first", {
+test("the second host gains and loses its vote, whichever host loads that first", {
   skip: ringUnavailable(),
 }, async () => {
   await using ring = await makeRing({ tokenMilliseconds: 3000 });

@@ -137,7 +137,7 @@ describe("a definition from the peer", () => {
       here(spec, peer(), here(spec, peer({ privileges: [privilege] })).spec);
     });
 
-  it("is refused with a storage or bridge that is not mapped, or if it is none", () => {
+  it("is refused with a storage or bridge that is not mapped, or is invalid", () => {
     assert.throws(() => here({}, peer({ bridges: [] })), /bridge "vmbr0" is not in accept.bridges/);
     assert.throws(() => here({}, peer({ storages: [] })), /storage "tank" is not in accept.storages/);
     const withVolume = (volume: object) => JSON.stringify({ spec: {}, volumes: [{ ...ROOT, ...volume }] });
@@ -240,7 +240,7 @@ describe("a standby", () => {
     assert.equal(after(["b1"], { phase: "Released", snapshotName: "s1" }), "b1,b2", "the peer's clock was set back");
   });
 
-  it("refuses a guest that is not named, and the youngest that exceeds the room", () => {
+  it("refuses a guest that is not named, and the youngest that exceeds the quota", () => {
     const [a, b] = [record("a", {}, { volumes: [ROOT] }), record("b")];
     const verdicts = (more: object) =>
       [a, b].map((one) => JSON.stringify(accept(site({ peers: [peer(more)], guestMirrors: [a, b] }), one)));
@@ -248,7 +248,7 @@ describe("a standby", () => {
     assert.match(verdicts({ room: "1536Mi" }).join("\n"), /"vault".*\n.*raise accept.room/);
   });
 
-  it("numbers a copy from its own vmids, and goes on with the copy of a record that was made anew", () => {
+  it("numbers a copy from its own vmids, and continues with the copy of a record that was recreated", () => {
     const records = [record("a"), record("b")];
     const inventories = [{ status: { disks: [{ vmid: 101, uid: "id-b" }] } }] as unknown as Site["inventories"];
     const { vmids } = giveVmids(
@@ -327,7 +327,7 @@ describe("a Promotion", () => {
     assert.equal(waiting(copy({}), 601)?.entry.reason, "Aborted");
   });
 
-  it("goes on with another node's copy only if that is as new, or its age is accepted", () => {
+  it("continues with another node's copy only if that is as new, or its age is accepted", () => {
     const older = { name: "n2", dataTime: "2026-01-01T11:59:00Z" };
     const one = copy(
       {},

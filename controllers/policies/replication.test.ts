@@ -90,7 +90,7 @@ describe("a ReplicationPolicy", () => {
     assert.equal(world.get<ReplicationJob>("ReplicationJob", "web1.n3").spec.schedule, "*/1");
   });
 
-  it("leaves a guest to an older policy, and says so; the younger takes its jobs over when the older lets go", () => {
+  it("leaves a guest to an older policy, and reports it; the younger takes its jobs over when the older releases it", () => {
     const world = started();
     const uids = () => world.jobs().map(({ metadata }) => metadata.uid);
     const before = uids();
@@ -135,7 +135,7 @@ describe("a schedule with which a ReplicationPolicy cannot do what it says", () 
 });
 
 describe("when nodes change, a ReplicationPolicy", () => {
-  it("keeps targets that are away, and keeps them when a node is added", () => {
+  it("keeps targets that are unreachable, and keeps them when a node is added", () => {
     const world = started();
     const jobs = world.names("ReplicationJob");
     world.lose("n2");
@@ -144,7 +144,7 @@ describe("when nodes change, a ReplicationPolicy", () => {
     assert.deepEqual(world.names("ReplicationJob"), jobs);
   });
 
-  it("gives up a copy on a node that leaves only when another node has one", () => {
+  it("drops a copy on a node that leaves only when another node has one", () => {
     const world = started({}, ["n1", "n2"]);
     assert.deepEqual(world.names("ReplicationJob"), ["web1.n2", "web2.n1"]);
     world.apply("ClusterNode", "n2", { detach: { confirm: "n2" } });
@@ -228,7 +228,7 @@ describe("a mistake in a selector", () => {
     assert.match(world.says(KIND, "web", "RemovalPending"), /^False/);
   });
 
-  it("that lasts has the jobs deleted with their copies, except of a guest whose node is away", () => {
+  it("that lasts has the jobs deleted with their copies, except of a guest whose node is unreachable", () => {
     const world = started({}, ["n1", "n2", "n3", "n4"]);
     world.apply(KIND, "web", wrong);
     world.settle();

@@ -140,7 +140,7 @@ describe("the replication controller", { skip }, () => {
     assert.match(stdout, /web1.n2 +True +n1 +n2 .*Idle/);
   });
 
-  it("computes the next time after a run, the delay after a failure, and none while the target is away", async () => {
+  it("computes the next time after a run, the delay after a failure, and none while the target is unreachable", async () => {
     await report("web1.n2", {
       state: "Idle",
       lastAttemptTime: "2026-11-21T00:01:00Z",
@@ -209,14 +209,14 @@ describe("the replication controller", { skip }, () => {
     await ready("app1.n2", "True Scheduled");
   });
 
-  it("turns a job round when its guest has moved to the target", async () => {
+  it("reverses a job when its guest has moved to the target", async () => {
     await give("app1", { nodeName: "n2" });
     await jobIs("app1.n2", (one) =>
       assert.deepEqual([one.status?.sourceNodeName, one.status?.targetNodeName], ["n2", "n1"]),
     );
   });
 
-  it("lets a deleted job go when its agent has removed the copies, at once when there are none", async () => {
+  it("releases a deleted job when its agent has removed the copies, at once when there are none", async () => {
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n9", "web1.n1", "-n", namespace, "--timeout=120s"]);
     await controlPlane.kubectl(["delete", "replicationjob", "web1.n2", "-n", namespace, "--wait=false"]);
     await ready("web1.n2", "False Removing");

@@ -257,7 +257,7 @@ describe("a job that cannot run says why", () => {
   }
 });
 
-describe("a job turns round with its guest", () => {
+describe("a job reverses when its guest moves", () => {
   const ends = (one: ReplicationJob, nodeName: string, siblings: ReplicationJob[] = []) => {
     const { status } = decide(one, { guests: [guest({}, "web1", nodeName)], jobs: [one, ...siblings] });
     return `${status.sourceNodeName} -> ${status.targetNodeName}`;
@@ -271,7 +271,7 @@ describe("a job turns round with its guest", () => {
       /from n2 to n1, in the other direction/,
     );
   });
-  test("the other jobs go on from the new node", () =>
+  test("the other jobs continue from the new node", () =>
     assert.equal(ends(job({ sourceNodeName: "n1" }, { targetNodeName: "n3" }), "n2"), "n2 -> n3"));
   test("never to a node that another job of the guest copies to", () => {
     // The guest went n1 -> n2 -> n3.
@@ -280,7 +280,7 @@ describe("a job turns round with its guest", () => {
     assert.equal(ends(toN2, "n3", [toN3]), "n3 -> n2");
     assert.equal(ends(toN3, "n3", [toN2]), "n3 -> n1");
   });
-  test("and turns back only when another job has taken over the node that it alone names", () => {
+  test("and reverses again only when another job has taken over the node that it alone names", () => {
     const toN2 = job({ sourceNodeName: "n2", targetNodeName: "n1" });
     const waiting = (sourceNodeName, targetNodeName) => {
       const jobs = [toN2, job({ sourceNodeName, targetNodeName }, { targetNodeName: "n3" })];
@@ -301,7 +301,7 @@ describe("a deleted job", () => {
   const answer = (status: "True" | "False") => ({
     conditions: [{ type: COPIES_REMOVED, status, reason: "R", message: "", lastTransitionTime: created }],
   });
-  test("goes at once when there are no copies, or they are to be kept", () => {
+  test("is removed at once when there are no copies, or they are retained", () => {
     assert.deepEqual(decideRelease(deleted({ sourceNodeName: "n1" }), nodes, wallMs, undefined), { release: true });
     assert.deepEqual(decideRelease(deleted(ran, { removalPolicy: "Keep" }), nodes, wallMs, undefined), {
       release: true,
@@ -347,7 +347,7 @@ function defaulted<T extends { spec: object }>(kind: string, object: { spec: obj
 
 describe("the id of a job", () => {
   const away = { nodes: [node("n1")] };
-  test("stays while its node is away, and when the guest lives there", () => {
+  test("stays while its node is unreachable, and when the guest lives there", () => {
     assert.equal(decide(job({ jobId: "100-2" }), away).status.jobId, "100-2");
     assert.equal(decide(job(), { guests: [guest({}, "web1", "n2")] }).status.jobId, "100-2");
   });

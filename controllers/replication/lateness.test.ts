@@ -23,7 +23,7 @@ describe("a copy is late", () => {
     assert.equal(lateFrom(job({ schedule: "3:00" }, { lastSyncTime })), at("11-22T04:00:00"));
     assert.equal(lateFrom(job({ schedule: "3:00" }, { lastSyncTime, durationSeconds: 7200 })), at("11-22T09:00:00"));
   });
-  it("counted from when the job was made, if there is none", () => {
+  it("counted from the job's creation if it never ran", () => {
     assert.equal(lateFrom(job({})), at("11-21T10:30:00"));
   });
   it("never for a job that promises nothing", () => {

@@ -155,7 +155,7 @@ describe("a replication job", () => {
     assert.deepEqual(life.told, ["CopiesLeft"]);
   });
 
-  it("keeps the state that its agent wrote after the controllers had looked", async () => {
+  it("keeps the state that its agent wrote after the controllers had read it", async () => {
     const life = new Life();
     await life.begin();
     await life.apply(REPLICATION_JOBS, "web.n2", { guestName: "web", targetNodeName: "n2", schedule: "*/5" });

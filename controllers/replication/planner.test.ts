@@ -71,7 +71,7 @@ describe("when a job runs next", () => {
 });
 
 describe("the order of due jobs", () => {
-  test("is: longest not looked at, due time, guest id as a number, job id", () => {
+  test("is: least recently attempted, due time, guest id as a number, job id", () => {
     const jobs = [
       job({ id: "1000-0", guest: { id: 1000, node: "n1" } }),
       job({ id: "101-1", guest: { id: 101, node: "n1" } }),

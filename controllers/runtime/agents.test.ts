@@ -68,7 +68,7 @@ describe("an agent", () => {
     await seen.pass(1000, { renewed: false });
     assert.deepEqual(seen.ages.read("lab", "n1"), { liveness: { state: "Silent", forSeconds: 10 }, fenced: false });
   });
-  test("is not lost because the API server was away: it has its full time again afterwards", async () => {
+  test("is not lost because the API server was unreachable: it has its full time again afterwards", async () => {
     const seen = new Seen();
     await seen.pass(5_000);
     await seen.pass(120_000, { heard: false });
@@ -87,7 +87,7 @@ describe("an agent", () => {
     seen.held = lease("quorate-crm");
     assert.deepEqual(seen.ages.read("lab", "n1"), { liveness: { state: "Fenced" }, fenced: true });
   });
-  test("is not back because the CRM gave its lease back: only its own next word says so", async () => {
+  test("is not alive because the CRM released its lease: only its own next renewal counts", async () => {
     const seen = new Seen();
     await seen.pass(5_000);
     const write = (holder: string, renewTime: string) => {
@@ -115,7 +115,7 @@ describe("an agent", () => {
   });
 });
 
-test("a renewal that says the same is no news, another report or holder is", () => {
+test("an identical renewal is not a change, but another report or holder is", () => {
   const before = lease("n1/boot-1");
   assert.equal(
     leaseContent(before),

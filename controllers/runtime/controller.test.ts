@@ -96,7 +96,7 @@ describe("a controller", () => {
     });
   });
 
-  it("plans when what matters of an object changes, and when it asked to look again", async () => {
+  it("plans when a relevant field of an object changes, and when it asked to be requeued", async () => {
     let plans = 0;
     const choosy: Controller<never, object> = {
       name: "test",

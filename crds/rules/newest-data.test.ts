@@ -58,7 +58,7 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(kinds({ n1: own(4), n2: own(3) })[0], "Newest", "the status may lag behind a start");
   });
 
-  it("are none on a lost or failed storage, also where it ran last", () => {
+  it("do not count on a lost or failed storage, also where it ran last", () => {
     const full = { storages: [{ name: "tank", state: "Full" }], disks: [copy(3, 1, 2)] };
     assert.deepEqual(kinds({ n1: [copy(3, 1, 2, { role: "Missing" })], n2: full }), [
       "NoCopy",
@@ -68,7 +68,7 @@ describe("the data with which a guest would start on a node", () => {
     assert.equal(kinds({ on: ["few"] })[2], "NoStorage");
   });
 
-  it("are none in disks of another guest, of different moments, or of an unknown run", () => {
+  it("do not count in disks of another guest, of different moments, or of an unknown run", () => {
     for (const more of [
       { uid: "earlier" },
       { role: "Incomplete" },

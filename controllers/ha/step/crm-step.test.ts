@@ -43,7 +43,7 @@ test("nothing is recovered to a node that came back while its lease is in the CR
   );
 });
 
-test("a guest that has just been moved to a node that is fenced goes on from there, not back to where it came from", () => {
+test("a guest that has just been moved to a node that is fenced fails over from there, not back to where it came from", () => {
   const moving = step(
     started(),
     view({ requests: [{ op: "move", guest: "web", target: "n2", mode: "restart" }] }),
@@ -111,7 +111,7 @@ test("after disarm and arm a guest must be answered for again before its node ca
   assert.equal(step(disarmed, view({ nodes }), 60_000).state.guests.web?.state, "Started");
 });
 
-test("agents hear that the CRM has agreed to a disarm only after it is on record that their guests are unguarded", () => {
+test("agents learn that the CRM has agreed to a disarm only after it is on record that their guests are unguarded", () => {
   const state = started();
   const given = view({ policy: { scheduler: "basic", rebalanceOnStart: false, disarm: "Freeze" } });
   const first = step(state, { ...given, guests: { web: guest("n1", { result: answerOf(state) }) } }, 20_000);
@@ -120,7 +120,7 @@ test("agents hear that the CRM has agreed to a disarm only after it is on record
   assert.deepEqual(kinds(first.effects), ["setResource", "setDisarm"]);
 });
 
-test("a disarm asks anew of every agent that has answered, so that none has to keep its watchdog", () => {
+test("a disarm reissues the command to every agent that has answered, so that none has to keep its watchdog", () => {
   const policy = { scheduler: "basic", rebalanceOnStart: false, disarm: "Ignore" } as const;
   const observe = (state: CrmState, now: number) =>
     step(state, view({ policy, guests: { web: guest("n1", { result: answerOf(state) }) } }), now).state;
@@ -134,7 +134,7 @@ test("a disarm asks anew of every agent that has answered, so that none has to k
   assert.equal(rest.state.guests.web, web, "not again without an answer");
 });
 
-test("a guest that ends while the agents let go does not hold up the disarm", () => {
+test("a guest that ends while the agents release their watchdogs does not delay the disarm", () => {
   const policy = { scheduler: "basic", rebalanceOnStart: false, disarm: "Ignore" } as const;
   const down = { web: guest("n1", { running: false }) };
   const agreed = step(started(), view({ policy }), 20_000).state;
@@ -287,7 +287,7 @@ test("a recovery that a dead leader had bound already is not decided again: noth
   for (const owner of ["n1", "n9"]) assert.equal(recovered(owner).state.guests.web?.node, "n3", owner);
 });
 
-test("a Guest that is deleted and made anew for another node is started on neither while it may run where it was", () => {
+test("a Guest that is deleted and recreated for another node is started on neither while it may run where it was", () => {
   const deleted = step(failedOver(), away, 20_000);
   assert.deepEqual(deleted.effects, []);
   assert.equal(deleted.state.guests.web?.node, "n2");
@@ -303,7 +303,7 @@ test("a Guest that is deleted and made anew for another node is started on neith
   assert.deepEqual(back.effects, [], "made anew where it runs, it goes on");
 });
 
-test("a Guest that is made anew for another node while HA is disarmed is not believed when it is armed, until it runs there", () => {
+test("a Guest that is recreated for another node while HA is disarmed is not believed when it is armed, until it runs there", () => {
   const policy = { scheduler: "basic", rebalanceOnStart: false, disarm: "Ignore" } as const;
   const disarmed = step(step(failedOver(), { ...away, policy }, 20_000).state, { ...away, policy }, 40_000).state;
   assert.equal(disarmed.disarm?.agreed, true);
@@ -321,7 +321,7 @@ test("a guest that is taken under HA again is left alone when its binding is not
   assert.deepEqual([adopted({ running: true })?.state, adopted({ running: true })?.node], ["Started", "n1"]);
 });
 
-test("an HAResource that is made anew between two looks is taken under HA anew, with a status of its own", () => {
+test("an HAResource that is recreated between two observations is taken under HA again, with a status of its own", () => {
   const state = started(view({ guests: { web: guest("n1", { uid: "a" }) } }));
   const old = view({ guests: { web: guest("n1", { uid: "a", result: answerOf(state) }) } });
   assert.deepEqual(step(state, old, 20_000).effects, []);
@@ -332,7 +332,7 @@ test("an HAResource that is made anew between two looks is taken under HA anew, 
   assert.notEqual(web?.command.uid, state.guests.web?.command.uid);
 });
 
-test("Guest and HAResource that are made anew together, for another node, start on neither while the guest may run where it was", () => {
+test("Guest and HAResource that are recreated together, for another node, start on neither while the guest may run where it was", () => {
   const was = { uid: "a", guestUid: "g" };
   const state = started(view({ guests: { web: guest("n2", was) } }));
   const fromScratch = (before: CrmState, change: Partial<GuestView>) => {
@@ -382,7 +382,7 @@ test("a guest that does not run is moved with a restart, also where its driver c
   assert.equal(step(started(), view({ requests: [ask], guests: down }), 1000).state.guests.web?.state, "Relocate");
 });
 
-test("a live migration ends when its source is to be fenced, also if that is cancelled", () => {
+test("a live migration ends when its source is marked for fencing, also if that is cancelled", () => {
   const ask = { op: "move", guest: "web", target: "n3", mode: "live" } as const;
   const moving = step(started(), view({ requests: [ask] }), 1000).state;
   const away = view({ nodes: { n1: node({ ...gone, fence: proven }), n2: node(), n3: node() } });

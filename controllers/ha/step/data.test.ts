@@ -35,7 +35,7 @@ function after(
 }
 
 describe("a guest whose node is lost", () => {
-  it("goes on from the newest copy, whatever the load is", () => {
+  it("fails over to the newest copy, whatever the load is", () => {
     assert.equal(after({ dataTimes: { n1: Infinity, n2: minute, n3: hour } }).node, "n3");
     assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: minute } }).node, "n2");
   });
@@ -67,7 +67,7 @@ describe("a guest whose node is lost", () => {
     assert.equal(after({ dataTimes, oldestData: hour + 1 }).state, "Recovery");
   });
 
-  it("goes on on its own node when that is back before it has another one, whatever is preferred", () => {
+  it("restarts on its own node when that returns before it has another one, whatever is preferred", () => {
     const record = { state: "Recovery", since: -60_000 } as const;
     const back = { nodes: { n1: node() }, record };
     assert.equal(after({ dataTimes: { n1: Infinity, n2: hour, n3: hour }, group: "g" }, back).node, "n1");
@@ -132,7 +132,7 @@ describe("a guest whose node is online", () => {
     assert.equal(after({ dataTimes, isUnready: true }, online).state, "RequestStop");
   });
 
-  it("leaves a failed storage only if another node can go on with it", () => {
+  it("leaves a failed storage only if another node has a usable copy", () => {
     assert.equal(after({ dataTimes: { n1: "StorageFailed", n2: hour } }, online).state, "RequestStop");
     assert.equal(
       after({ dataTimes: { n1: "StorageFailed", n2: hour }, oldestData: hour + 1 }, online).state,

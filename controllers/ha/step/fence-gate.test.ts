@@ -164,7 +164,7 @@ test("with a QDevice one of two nodes proves it, if the device votes with it", (
   assert.equal(ask(world(0), two).proven, false);
 });
 
-test("the CRM's own write to a lease makes no dead node's last report look fresh", () => {
+test("the CRM's own write to a lease does not refresh a dead node's last report", () => {
   const cut = run(fresh(), 40, bothLack);
   const taken = { ...cut, tokens: { ...cut.tokens, n3: 999 } };
   const after = run(taken, 2, bothLack, "crm");
@@ -181,7 +181,7 @@ test("a node whose agent alone is lost stays a member and is not alive", () => {
   assert.equal(ask(world).proven, false);
 });
 
-test("what was last heard just before the node came back proves nothing for the time after, however fresh it still is", () => {
+test("a report from just before the node came back proves nothing for the time after, however fresh it still is", () => {
   for (const [watchdogTimeoutSeconds, tokenMilliseconds] of [
     [5, 1000],
     [10, 3000],
@@ -252,7 +252,7 @@ test("a majority is of the votes that some host may still count, although fewer 
   assert.equal(ask(cut, { leastTotal: 4 }).proven, false);
 });
 
-test("what was said before the node renewed its lease is no word against it", () => {
+test("a report from before the node renewed its lease is no evidence against it", () => {
   // Off for long; then it is back and renews, and a report from before comes late: only the next one, which has the node, tells.
   const off = run(fresh(), 21, bothLack);
   const tokens: Record<string, number> = { ...off.tokens, n3: (off.tokens.n3 ?? 0) + 1 };

@@ -46,7 +46,7 @@ describe("the order to switch a lost host off", () => {
     assert.equal(leader.step(undefined, { agents: [] }), "nothing");
   });
 
-  test("stays when the host is off, and begins anew for its next boot, or when it has renewed its Lease", () => {
+  test("stays when the host is off, and starts over for its next boot, or when it has renewed its Lease", () => {
     const leader = new Leader();
     leader.step();
     assert.equal(leader.pass(1_000_000).step("Off", { agents: [] }), "u0 n2 level 1");

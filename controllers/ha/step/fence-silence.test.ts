@@ -75,7 +75,7 @@ function opensAt(change: Partial<Course> = {}): number | undefined {
   return undefined;
 }
 
-test("a node that a majority has not heard for the delay is proven off, with the first report that says so", () => {
+test("a node that a majority has not reached for the delay is proven off, with the first report that says so", () => {
   assert.equal(opensAt(), 16_000);
 });
 
@@ -98,12 +98,12 @@ for (const [why, change] of Object.entries({
 } satisfies Record<string, Partial<Course>>))
   test(`silence proves nothing when ${why}`, () => assert.equal(opensAt(change), undefined));
 
-test("silence counts from the time when this CRM began to look: what was before may have been under an override", () => {
+test("silence counts from the time when this CRM began to observe: what was before may have been under an override", () => {
   const opened = opensAt({ begins: 10_000 });
   assert.ok(opened !== undefined && opened >= 25_000, `${opened}`);
 });
 
-test("a report from before the node's last renewal is no word against it, though its Lease has not changed for L since", () => {
+test("a report from before the node's last renewal is no evidence against it, though its Lease has not changed for L since", () => {
   // It was off for long, came back and renewed at 20 s. Only reports that are older than that are heard.
   const opened = opensAt({ renewsUntil: 20_000, silence: (now) => Math.min(now, 20_000) });
   assert.ok(opened === undefined || opened >= 31_000, `${opened}`);

@@ -33,7 +33,7 @@ const sign = { storeWentBack: ["n1 2026-11-30T00:00:00Z"] };
 const spoken = (spokeAt: number, change: Readonly<Record<string, Partial<NodeView>>> = {}) =>
   Object.fromEntries(["n1", "n2", "n3"].map((name) => [name, node({ spokeAt, ...change[name] })]));
 
-describe("while the store went back in time", () => {
+describe("after an etcd restore", () => {
   const waiting = (web: GuestRecord) => state(web, { storeWentBack: { since: 1000, waitsFor: "" } });
   const waitsFor = (given: Partial<CrmView>, now = 5000) =>
     step(waiting(record("Started", "n1")), view({ ...sign, ...given }), now).state.storeWentBack?.waitsFor;
@@ -107,7 +107,7 @@ describe("while the store went back in time", () => {
     }
   });
 
-  test("what was frozen or given up stays so, where it runs", () => {
+  test("what was frozen or in error stays so, where it runs", () => {
     const given = (runsOn: readonly string[]) =>
       view({ ...sign, guests: { web: guest("n1", { runsOn }) }, nodes: spoken(2000) });
     for (const before of ["Freeze", "Error"] as const) {
@@ -116,7 +116,7 @@ describe("while the store went back in time", () => {
     }
   });
 
-  test("what runs where it belongs, or nowhere, stays on record, and is guarded only when it was answered for anew", () => {
+  test("what runs where it belongs, or nowhere, stays on record, and is guarded only after a new answer", () => {
     const result = { uid: "0.1", outcome: "Ok", nodeName: "n1", armed: true } as const;
     for (const runsOn of [["n1"], []]) {
       const given = view({ ...sign, guests: { web: guest("n1", { runsOn, result }) }, nodes: spoken(2000) });
@@ -142,7 +142,7 @@ describe("a guest of which another node says that it runs there", () => {
   const said = (runsOn: readonly string[], more: Partial<GuestView> = {}) =>
     view({ guests: { web: guest("n1", { runsOn, ...more }) } });
 
-  test("is started nowhere, and given up after a while", () => {
+  test("is started nowhere, and goes to Error after a while", () => {
     for (const before of ["RequestStart", "Freeze", "Started"] as const) {
       const begun = state(record(before, "n1"));
       assert.equal(step(begun, said(["n2"]), 1000).state.guests.web?.state, before, "it may have just ended there");
