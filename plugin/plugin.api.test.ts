@@ -108,7 +108,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.match(wrong.stderr, /^error: the kubeconfig has no context "elsewhere"; it has: /);
   });
 
-  it("proves a fence again from its record, and says by its exit code when that fails, or when there is none", async () => {
+  it("proves a fence again from its record, and says by its exit code when that fails, or when there is no record", async () => {
     const saved = join(import.meta.dirname, "testdata", "failover.yaml");
     const lost = savedObjects(saved).find(({ kind }) => kind === "ClusterNode") as ClusterNode;
     await putStatus("ClusterNode", "n1", { fence: lost.status?.fence });
@@ -130,7 +130,7 @@ describe("kubectl quorate, against a real API server", { skip: whyNoControlPlane
     assert.equal((await run(["prove"])).exitCode, 64);
   });
 
-  it("says where the clusters are when there is none in the namespace", async () => {
+  it("lists where the clusters are when the namespace has no cluster", async () => {
     const { exitCode, stderr } = await run(["status", "-n", "empty"]);
     assert.equal(exitCode, 1);
     assert.equal(stderr, 'error: namespace "empty" holds no Cluster; name one of these with -n: lab');

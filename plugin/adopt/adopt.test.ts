@@ -77,7 +77,7 @@ describe("of a guest of which hosts have older disks", () => {
   });
 });
 
-test("a host gives up the cluster of others only if it reports one, and for this object", async () => {
+test("a host abandons a foreign cluster only if it reports one, and for this object", async () => {
   const patches: object[] = [];
   const give = async (message: string, passed = true) => {
     const status = { corosync: { lastLoad: { message } }, prechecks: [{ name: "ForeignCluster", passed }] };

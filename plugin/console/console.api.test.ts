@@ -278,7 +278,7 @@ describe("consoles through the API server", { skip }, () => {
     await noSessions();
   });
 
-  it("uploads without the console right, goes on after a node that fails, and sends again only to that", async () => {
+  it("uploads without the console right, continues after a node that fails, and sends again only to that", async () => {
     const file = hosts.n1.path("/Debian_13.qcow2");
     const content = randomBytes(6_000_001);
     const digest = `sha256:${createHash("sha256").update(content).digest("hex")}`;

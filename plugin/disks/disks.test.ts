@@ -94,7 +94,7 @@ test("nothing is removed without the name, of a running guest, or of a vmid that
     assert.deepEqual([(await all(GUESTS)).length, await removals()], [1, [[], [], []]]);
 });
 
-test("a removal deletes the guest's objects, asks all nodes, and stays in force only for one that is away", async () => {
+test("a removal deletes the guest's objects, asks all nodes, and stays in force only for one that is unreachable", async () => {
   const { clock, uid, said, all, removal, removals, empty } = await lab();
   const done = removeGuest("web1", removal("web1"));
   await clock.advance(1_000);

@@ -93,7 +93,7 @@ Times of the last pet and of the reset are the latest that are possible.
     assert.doesNotMatch(text, /certainly off/);
   });
 
-  it("lets the host live from the last moment at which any witness heard it", () => {
+  it("lets the host live from the last moment at which any witness reached it", () => {
     const objects = recorded();
     const [first] = objects.node.status?.fence?.lastFence?.proof?.memberships?.[0]?.reports ?? [];
     assert.ok(first);

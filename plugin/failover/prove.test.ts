@@ -99,7 +99,7 @@ The proof holds.
     }
   });
 
-  it("stands on a word where nothing was proven by time", () => {
+  it("relies on a confirmation where nothing was proven by time", () => {
     const bare = (proof: FenceProof) => {
       delete proof.timings;
       delete proof.memberships;

@@ -20,7 +20,7 @@ async function lab() {
   return { clock, client, lease, say, told };
 }
 
-test("the word is for the boot that holds the Lease", async () => {
+test("the confirmation is for the boot that holds the Lease", async () => {
   const { clock, say, told } = await lab();
   const said = say(true);
   await clock.advance(6_000);
@@ -28,7 +28,7 @@ test("the word is for the boot that holds the Lease", async () => {
   assert.deepEqual(await told(), { "quorate.dev/host-off": "n1/boot-1@3" });
 });
 
-test("without --yes it says what a wrong word destroys, and gives none", async () => {
+test("without --yes it explains what a wrong confirmation destroys, and gives none", async () => {
   const { say, told } = await lab();
   await assert.rejects(say(false), { reason: "Usage", message: /run twice/ });
   assert.equal(await told(), undefined);

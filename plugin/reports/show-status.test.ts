@@ -50,7 +50,7 @@ web1.n2   100-2   web1    n1     n2   */5        41s   in 4m   Idle    -
     assert.doesNotMatch(statusOf({ ...later, leases: undefined }, plain), /out of date/);
   });
 
-  it("says what is wrong after a host was lost, in the words of its conditions", () => {
+  it("reports what is wrong after a host was lost, with the messages of its conditions", () => {
     const view = labView(NOW, (drafts) => {
       const lost = changed(drafts, "ClusterNode", "n1", ({ status }) => ({
         status: {

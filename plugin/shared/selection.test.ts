@@ -54,7 +54,7 @@ describe("a command that acts on several objects", () => {
   };
   const full = new QuorateError("NoSpace", "tank is full");
 
-  it("goes on after one has failed, and fails at the end", async () => {
+  it("continues after one has failed, and fails at the end", async () => {
     assert.deepEqual(await attempt(["a", "b", "c"], { b: full }), [
       "a done",
       "error: tank is full",

@@ -30,7 +30,7 @@ const api = {
 };
 
 describe("a support bundle", () => {
-  it("has the logs of the pods, without secrets, and goes on past what cannot be read", async () => {
+  it("has the logs of the pods, without secrets, and continues past what cannot be read", async () => {
     const files = await collectBundle(api, { namespace: "lab", systemNamespace: undefined }, stepping());
     const text = (path: string) => files.find((file) => file.path === path)?.text;
     assert.equal(text("logs/quorate-system/quorate-agent-x/agent.log"), "renewed the lease\npassword=REMOVED\n");

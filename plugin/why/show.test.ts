@@ -29,7 +29,7 @@ describe("kubectl quorate why", () => {
     assert.match(why(webWith({ conditions })), /WHY\n- it should run on n1, .* may wait for its turn/);
   });
 
-  it("says what a guest waits for, in the words of its agent", () => {
+  it("reports what a guest waits for, with its agent's message", () => {
     const conditions = [condition("Ready", "False", "ImageNotReady", "is not started on n1: the digest differs")];
     const view = labView(NOW, (drafts) =>
       changed(drafts, "Guest", "web1", (draft) => ({ status: { ...draft.status, state: "Stopped", conditions } })),
@@ -37,7 +37,7 @@ describe("kubectl quorate why", () => {
     assert.match(why(view), /WHY\n- the guest is not Ready \(ImageNotReady\): .* the digest differs/);
   });
 
-  it("says of a guest that is as asked for that it is, and where else it could be", () => {
+  it("reports that a guest is in the requested state, and where else it could run", () => {
     assert.equal(
       why(labView(NOW)),
       `resource  web1 in namespace lab

@@ -240,7 +240,7 @@ describe("a tree of versions 6 and 7", () => {
 describe("a tree of version 9", () => {
   const { all, specs, told, text } = resultOf(VERSION_9);
 
-  it("gives rules, and turns a job round after a failover", () => {
+  it("gives rules, and reverses a job after a failover", () => {
     assert.deepEqual(specs("HARule"), {
       "ha-rule-1": {
         nodeAffinity: {
