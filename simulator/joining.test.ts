@@ -69,7 +69,7 @@ test("a host that reaches the members joins them", async () => {
   assert.equal(nodeOf(world, NEW)?.prechecks, undefined, "they are of the time before");
 });
 
-test("a host that one member does not hear is told why, and nothing is changed on it", async () => {
+test("a host that one member cannot reach is told why, and nothing is changed on it", async () => {
   const world = await play(({ network }) => network.setWay(NEW, "n2", false));
   assert.match(
     `${joined(world)}`,
@@ -83,7 +83,7 @@ test("a host that one member does not hear is told why, and nothing is changed o
   );
 });
 
-test("a host with a wrong clock joins when that is to be ignored", async () => {
+test("a host with a wrong clock joins when that is ignored", async () => {
   const wrong = (world: World) => {
     world.host(NEW).wallOffset = 60_000;
   };

@@ -158,7 +158,7 @@ for (const [name, kind] of [["under HA", {}], ...(LONG ? [["without HA", WITHOUT
     );
   });
 
-test("a target that restarts without the API server hears of the handover", () =>
+test("a target that restarts without the API server learns of the handover", () =>
   survives("the target's agent restarts without the API server", "handOver", {}));
 
 for (const mode of LONG ? ["live", "restart"] : ["live"])
@@ -244,17 +244,17 @@ async function losesTarget(link) {
   return final(events).branches;
 }
 
-test("the source's last state serves a failover when the target is lost in the first run back", async () => {
+test("the source's last state serves a failover when the target is lost in the first reverse run", async () => {
   // Each volume has the branch with that state, and one with the snapshot that it has replaced.
   assert.equal(await losesTarget({ seconds: 60 }), 4);
 });
 
 if (LONG) {
-  test("the source's last state serves a failover before the first run back begins", async () => {
+  test("the source's last state serves a failover before the first reverse run begins", async () => {
     assert.equal(await losesTarget({ up: false }), 0);
   });
 
-  test("no branch is left when the first run back has arrived", async () => {
+  test("no branch is left when the first reverse run has arrived", async () => {
     for (const writes_every of [1, 1000]) {
       const steps = { 15: move("node2"), 25: move("node1") };
       const events = await play(steps, { until: 40, guest: { ...JOB_BACK, writes_every } });

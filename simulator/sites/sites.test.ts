@@ -85,7 +85,7 @@ describe("two sites", () => {
     });
   }
 
-  it("start nothing that was given up, when the store is restored while the link is down", async () => {
+  it("start nothing that was handed over, when etcd is restored while the link is down", async () => {
     using sites = await TwoSites.mirrored();
     const restore = sites.a.api.backup();
     await promoted(sites, sites.b);
@@ -128,7 +128,7 @@ describe("two sites", () => {
     assert.equal(sites.a.record(GUEST)?.status?.phase, "Following");
   });
 
-  it("run it twice after a false confirmation, until the lower epoch hears the higher", async () => {
+  it("run it twice after a false confirmation, until the lower epoch learns of the higher", async () => {
     using sites = await TwoSites.mirrored();
     sites.link.isUp = false;
     await promoted(sites, sites.b, "Unplanned");
@@ -145,7 +145,7 @@ describe("two sites", () => {
     assert.ok(sites.isKept(last));
   });
 
-  it("start it after a restart on the word of the peer, of a person, or of the setting", async () => {
+  it("start it after a restart when the peer, a user or the setting allows it", async () => {
     using sites = await TwoSites.mirrored();
     const { a, link } = sites;
     const restart = async () => {
@@ -168,7 +168,7 @@ describe("two sites", () => {
     await sites.until("the setting", () => sites.runsAt === "a");
   });
 
-  it("recover it within its site while the peer is away, also after all hosts have rebooted in turns", async () => {
+  it("recover it within its site while the peer is unreachable, also after all hosts have rebooted one after another", async () => {
     using sites = await TwoSites.mirrored({
       hosts: 3,
       service: { jobs: { a2: { interval: 5 }, a3: { interval: 5 } } },
@@ -185,7 +185,7 @@ describe("two sites", () => {
     assert.deepEqual(sites.violations, []);
   });
 
-  it("start no old replica after a restore, while the disks that were given up are out of reach", async () => {
+  it("start no old replica after a restore, while the disks that were handed over are out of reach", async () => {
     using sites = await TwoSites.mirrored({ hosts: 3, service: { jobs: { a2: { interval: 5 } } } });
     await sites.run(10);
     const restore = sites.a.api.backup();
@@ -209,7 +209,7 @@ describe("two sites", () => {
   });
 
   for (const [kind, service] of Object.entries(SERVICES))
-    it(`take a guest ${kind} back to another host, when its old one is lost for good`, async () => {
+    it(`take a guest ${kind} back to another host, when its old one is lost permanently`, async () => {
       using sites = await TwoSites.mirrored({ hosts: 3, service });
       await promoted(sites, sites.b);
       await sites.run(15);
@@ -434,7 +434,7 @@ describe("two sites", () => {
     );
   });
 
-  it("go on with their roles when a GuestMirror is deleted and returns", async () => {
+  it("continue with their roles when a GuestMirror is deleted and returns", async () => {
     using sites = await TwoSites.mirrored();
     await promoted(sites, sites.b);
     for (const site of [sites.a, sites.b]) {

@@ -183,7 +183,7 @@ function applies(make: Make): void {
     await assert.rejects(api.apply(CLUSTER_NODES, gone, how), { name: "InvalidError" });
   });
 
-  it("the uid of a status that is applied is not compared: it comes to an object that was made anew", async () => {
+  it("the uid of a status that is applied is not compared: it reaches an object that was recreated", async () => {
     const { api, namespace } = await make();
     const id = key(namespace, "n1");
     const made = await api.create(CLUSTER_NODES, { metadata: id, spec: {} } as never);
