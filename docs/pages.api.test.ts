@@ -72,7 +72,7 @@ describe("a reader who types what the pages say", { skip }, () => {
   for (const page of PAGES)
     it(`comes to the end of ${page}`, async () => assert.deepEqual(await follow(page, reader), []));
 
-  it("has a Cluster that suits a lab, without a word of it in the page", async () => {
+  it("has a Cluster that suits a lab, though the page does not mention it", async () => {
     const { stdout } = await controlPlane.kubectl(["get", "cluster", "lab", "-n", "lab", "-o", "yaml"]);
     assert.match(stdout, /quorate\.dev\/corosync-sched-rr: "no"/);
   });

@@ -50,8 +50,8 @@ const PROGRAM_FOLDERS = [
   "timeline",
 ];
 
-describe("the rules of the house", () => {
-  it("a folder with a door is entered by its door", () => {
+describe("the architecture rules", () => {
+  it("a folder with an index.ts is imported only through it", () => {
     const past = sources
       .filter(({ file }) => !isTest(file))
       .flatMap(({ file, imports }) =>
@@ -150,7 +150,7 @@ describe("the rules of the house", () => {
     });
   }
 
-  it("the pure rooms know no clock, no chance and no world", () => {
+  it("the pure folders use no clock, randomness or process state", () => {
     const impure = /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|process\.|performance\.|systemClock)/;
     const found = shipped
       .filter(({ file }) => isIn(file, "controllers/ha/step") || isIn(file, "agent/ha/step"))

@@ -22,7 +22,7 @@ test("gives back what the condition found, looking again until it did", async ()
   assert.equal(polls, 3);
 });
 
-test("after the deadline the error says what was waited for and why the last look failed", async () => {
+test("after the deadline the error says what was waited for and why the last poll failed", async () => {
   const failing = () => {
     throw new Error("connection refused");
   };
@@ -32,7 +32,7 @@ test("after the deadline the error says what was waited for and why the last loo
   });
 });
 
-test("looks once more after the last sleep, so that what happens just in time counts", async () => {
+test("polls once more after the last sleep, so that what happens just in time counts", async () => {
   const clock = sleepingClock();
   const poll = () => clock.elapsedMs() >= 500;
   assert.equal(await waitFor(poll, 500, "the end", { clock, intervalMs: 250 }), true);

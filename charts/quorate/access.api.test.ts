@@ -140,7 +140,7 @@ describe("with the chart's roles and policies", { skip }, () => {
     });
   }
 
-  it("who is refused hears what to do instead", async () => {
+  it("a refusal names what to do instead", async () => {
     const says = async (who: string, verb: string, what: string, message: RegExp) =>
       assert.match((await api.attempt(who, verb, what)) ?? "(allowed)", message);
     await says("edit", "write", "ConfigMap quorate-corosync", /change the objects Cluster and ClusterNode instead/);

@@ -96,7 +96,7 @@ describe(`an upgrade from ${RELEASED}`, { skip: whyNoLab() ?? false }, () => {
     );
   });
 
-  it("goes on replicating from the new host without a full send, and never ran twice", async () => {
+  it("keeps replicating from the new host without a full send, and never ran twice", async () => {
     assert.equal(await replicate("web1.n3"), false);
     assert.deepEqual(await copies(), released.copies);
     assert.equal(watch.most, 1);

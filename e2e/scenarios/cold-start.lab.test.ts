@@ -71,7 +71,7 @@ describe("hosts that boot", { skip }, () => {
     timeline.record();
   });
 
-  it("one alone starts nothing and says for whom it waits; an agent that is killed goes on in the order", async () => {
+  it("one alone starts nothing and says for whom it waits; an agent that is killed resumes the start order", async () => {
     const { lab, installed } = scene();
     await loseAllPower();
     await lab.host("n1").powerOn();

@@ -95,7 +95,7 @@ export function engineScenarios(scene: () => Scene): void {
     }
   });
 
-  it("gives up in state Error when it starts nowhere, says what to do, and does what it says", async () => {
+  it("ends in state Error when it starts nowhere, and reports a remedy that works", async () => {
     const host = await untilRunsOn(undefined);
     const timeline = new Timeline("starts nowhere");
     for (const each of lab.hosts) await each.run("mv", [KERNEL, `${KERNEL}.away`]);

@@ -47,7 +47,7 @@ describe("a guest without HA whose host dies", { skip }, () => {
     assert.equal(watch.most, 1);
   });
 
-  it("goes on from its copy by hand; its host returns, does not start it, and keeps the old disk", async (t) => {
+  it("is started from its copy by hand; its host returns, does not start it, and keeps the old disk", async (t) => {
     const { lab, installed, watch } = scene();
     const [home, target] = [lab.host("n1"), lab.host("n2")];
     const force = (age: string) => installed.plugin("migrate", "web1", "n2", "--accept-data-age", age, "--watch");

@@ -138,7 +138,7 @@ describe("a cluster grows, moves and shrinks under a running guest", { skip }, (
     });
   });
 
-  it(`two hosts do not hear each other for ${DEAF_MS / 1000} s: one recovery at most, and both are named`, async () => {
+  it(`two hosts cannot reach each other for ${DEAF_MS / 1000} s: one recovery at most, and both are named`, async () => {
     const { lab, installed } = scene();
     const began = witnessOf(lab, SHARED).boots;
     await lab.host("n1").cut({ from: "n3" });

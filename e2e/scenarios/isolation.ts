@@ -55,7 +55,7 @@ export function isolationScenarios(scene: () => Scene): void {
     );
   });
 
-  it("corosync is dead for good on one host: its guest starts elsewhere, and no host resets", async () => {
+  it("corosync is permanently dead on one host: its guest starts elsewhere, and no host resets", async () => {
     await givesUp(
       "corosync dead",
       async (host) => {

@@ -230,7 +230,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.deepEqual(await runOfCopy(), await runOfCopy());
   });
 
-  it("go on with a difference after a move", async () => {
+  it("continue with a difference after a move", async () => {
     if (runsAt(east)?.name === "n2") await move(east);
     await replicate(east);
     await write(east);
@@ -240,7 +240,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.equal((await send(east)).full, false);
   });
 
-  it("go on with a difference after a failover to a copy that is older than the standby's", async () => {
+  it("continue with a difference after a failover to a copy that is older than the standby's", async () => {
     await replicate(east);
     const before = await digests(east);
     for (let run = 0; run < 3; run++) await write(east).then(() => send(east));
@@ -257,7 +257,7 @@ describe("mirrors between two sites", { skip: whyNoControlPlane() ?? anyStorage.
     assert.equal((await replicate(east))?.full, false);
   });
 
-  it("go on with a difference when the standby has lost the host that received", async () => {
+  it("continue with a difference when the standby has lost the host that received", async () => {
     await send(east);
     const [first, second] = (await untilCopied(east, west)).nodeNames ?? [];
     await west.host(first).powerOff();

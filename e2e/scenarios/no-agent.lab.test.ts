@@ -37,7 +37,7 @@ async function install(lab: Lab): Promise<Installed> {
 describe("a host that reboots, and whose agent does not start", { skip }, () => {
   const scene = sceneOf("no-agent", install);
 
-  it("refuses a start by hand, and its guest goes on elsewhere with all its data", async () => {
+  it("refuses a start by hand, and its guest fails over with all its data", async () => {
     const { lab, installed } = scene();
     const [n1, n2] = [lab.host("n1"), lab.host("n2")];
     await n1.run("dd", [`of=${disk}`, "conv=notrunc,fsync"], { input: "the last note" });

@@ -160,7 +160,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  it("keeper frozen: systemd starts it anew before the watchdog fires", async () => {
+  it("keeper frozen: systemd restarts it before the watchdog fires", async () => {
     await undisturbed(async (host) => {
       await host.freeze("quorate-keeper");
       await systemClock.sleep(2 * WATCHDOG_MS);
@@ -168,7 +168,7 @@ export function outageScenarios(scene: () => Scene): void {
     });
   });
 
-  it("corosync's packages installed anew on each host, all busy: no host resets, the guest runs on", async () => {
+  it("corosync's packages reinstalled on each host, all busy: no host resets, the guest runs on", async () => {
     const folder = join(lab.shared, "packages");
     mkdirSync(folder, { recursive: true });
     await execa("apt-get", ["download", "--quiet", ...COROSYNC_PACKAGES], { cwd: folder, timeout: 120_000 });

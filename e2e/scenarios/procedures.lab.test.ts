@@ -58,7 +58,7 @@ describe("procedures of membership come to their end", { skip }, () => {
     assert.equal(await keyOf("n4"), await keyOf("n1"));
   });
 
-  it("a host that was away while members, links and the key changed learns all of it", async () => {
+  it("a host that was offline while members, links and the key changed learns all of it", async () => {
     const { lab, installed } = scene();
     const [away, others] = [lab.host("n3"), ["n1", "n2"]];
     // With no vote to spare, corosync may be without quorum until all have loaded the change of one.

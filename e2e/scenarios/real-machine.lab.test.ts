@@ -56,7 +56,7 @@ describe("real machines", { skip: whyNoLab() ?? false }, () => {
   });
 
   // On btrfs, because ZFS in user space aborts at a write that fits only in part.
-  it("a full pool pauses a machine, which goes on when there is room, with its records whole", async () => {
+  it("a full pool pauses a machine, which resumes when there is free space, with its records intact", async () => {
     const host = await start("writer", {
       resources: { memory: "96Mi" },
       machine: { image: "tiny", kernel: "tiny-vmlinux", initrd: "tiny-initrd" },

@@ -115,7 +115,7 @@ export function restoredStoreScenarios(scene: () => Scene): void {
     await restoreAndSettle("store restored after a failover");
   });
 
-  it("goes on as ever: a guest fails over from a host that is lost then", async () => {
+  it("works as before: a guest fails over from a host that is lost afterwards", async () => {
     const lost = await waitFor(() => whereItRuns(lab, "web1"), 60_000, "web1 to run");
     await waitFor(() => controllersRunBeside(lost), 60_000, `controllers to run on another host than ${lost.name}`);
     await lost.powerOff();

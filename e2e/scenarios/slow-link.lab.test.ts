@@ -129,7 +129,7 @@ describe("20 jobs on corosync's only link, of 50 Mbit/s", { skip }, () => {
 
   const moves = ["n2", "n3"].flatMap((to) => [false, true].map((isDeleted) => ({ to, isDeleted })));
   for (const [index, { to, isDeleted }] of moves.entries())
-    it(`a guest moves to ${to} during its run to n2, and its job ${isDeleted ? "is deleted meanwhile" : "goes on from there"}`, async () => {
+    it(`a guest moves to ${to} during its run to n2, and its job ${isDeleted ? "is deleted meanwhile" : "continues from there"}`, async () => {
       const { lab, installed } = scene();
       const guest = GUESTS.filter(({ home, target }) => home === "n1" && target === "n2")[index] ?? assert.fail();
       const { name, job, volume } = guest;

@@ -65,7 +65,7 @@ describe("two hosts with an outside vote", { skip }, () => {
 
   flappingScenario(scene);
 
-  it(`each is cut off in turn, ${ROUNDS} times, and the guest goes on on the other`, async () => {
+  it(`each is cut off in turn, ${ROUNDS} times, and the guest fails over to the other`, async () => {
     const { installed } = scene();
     for (let round = 1; round <= ROUNDS; round++) {
       const host = await hostOf(installed);

@@ -190,7 +190,7 @@ describe("a guest that is mirrored to a second site", { skip: whyNoLab() ?? fals
     await until("a run", async () => /of changes/.test(await east.plugin("mirror run all")));
   });
 
-  it("is cut off by a revocation, and goes on with a new authority", async () => {
+  it("is cut off by a revocation, and resumes with a new authority", async () => {
     await west.plugin("peer revoke east");
     await until("the end of the connections", async () => !(await isConnected(east, "west")));
     await east.pair(west, "--as east");

@@ -23,7 +23,7 @@ test("each file of a topic exists", () => {
   );
 });
 
-test("a word names a topic, a group of topics, or none", () => {
+test("an argument names a topic, a group of topics, or nothing", () => {
   assert.deepEqual(topicsNamed("btrfs"), ["btrfs"]);
   assert.ok(topicsNamed("zfs").includes("zfs-killed"));
   assert.deepEqual(topicsNamed("live-lab"), ["live", "live-faults"]);

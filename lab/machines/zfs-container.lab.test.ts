@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { onKernelZfs, playOnZfs } from "./play-on-zfs.ts";
 
-test("a container goes on from its copy with owners, ACLs, setuid and capabilities", onKernelZfs, async () => {
+test("a container fails over to its copy with owners, ACLs, setuid and capabilities", onKernelZfs, async () => {
   const program = join(import.meta.dirname, "../../agent/guests/testing/zfs-container.ts");
   const printed = await playOnZfs("zfs-container", program, ["n1", "n2"], "LXC");
   assert.deepEqual(printed.match(/^start .*/gm), [

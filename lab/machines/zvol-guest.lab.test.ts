@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { onKernelZfs, playOnZfs } from "./play-on-zfs.ts";
 
-test("a confined machine writes to its zvol, and goes on from the copy, there and back", onKernelZfs, async () => {
+test("a confined machine writes to its zvol, and runs from the copy, there and back", onKernelZfs, async () => {
   const printed = await playOnZfs("zvol-guest", join(import.meta.dirname, "../../agent/guests/testing/zvol-guest.ts"), [
     "n1",
     "n2",
