@@ -7,7 +7,7 @@ import { checkHost, type HostCheck } from "./findings.ts";
 
 const USAGE = `usage: quorate check [--json] [--storages JSON] [--node-name NAME] [--mode DaemonSet|SystemdUnit]
 
-Says what this host lacks for Quorate, and changes nothing. Run it as root. Exit code 1: something is missing.
+Reports what this host lacks for Quorate, and changes nothing. Run it as root. Exit code 1: something is missing.
 --storages is spec.storages of the planned Cluster. "kubectl quorate check" runs this in the pod of each agent.
 `;
 

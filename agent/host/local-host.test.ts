@@ -91,7 +91,7 @@ describe("run", () => {
   test("a command that ended, while its child holds the output open, ends at the time-out", async () => {
     const failed = await reasonOf(host.run("sh", ["-c", "sleep 1000 & echo started"], { timeoutMs: 15_000 }));
     assert.equal(failed.reason, "CommandTimeout");
-    assert.match(failed.message, /it said: started/);
+    assert.match(failed.message, /output: started/);
   });
 
   test("an abort ends the command, or keeps it from starting", async () => {

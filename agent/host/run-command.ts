@@ -44,7 +44,7 @@ export async function runCommand(
   if (end.cause() === "timeout" || result === undefined) {
     throw new CommandError(
       "CommandTimeout",
-      `${title}: no answer within ${options.timeoutMs} ms, ended${said && `; it said: ${said}`}`,
+      `${title}: no answer within ${options.timeoutMs} ms, ended${said && `; output: ${said}`}`,
       output,
     );
   }

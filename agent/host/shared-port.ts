@@ -129,7 +129,7 @@ function openRaw(name: string, protocol: number, { local, remote }: Omit<PortEnd
   const check = (what: string, result: number) => {
     if (result >= 0) return;
     const problem = `${name} cannot be used from ${local} to ${remote}: ${what}: ${lastError()}`;
-    throw new QuorateError("PortNotOpened", `${problem}; look at the addresses and routes of this host`);
+    throw new QuorateError("PortNotOpened", `${problem}; check the addresses and routes of this host`);
   };
   const [from, to] = [socketAddress(local), socketAddress(remote)];
   const fd: number = call.socket(ip.family, RAW | NOT_BLOCKING | CLOSED_ON_EXEC, protocol);

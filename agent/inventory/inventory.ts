@@ -50,10 +50,7 @@ const storageAvailable = gauge(
   ["namespace", "storage"],
 );
 
-const storageFree = gauge("quorate_storage_free_bytes", "Room that is left on each local storage.", [
-  "namespace",
-  "storage",
-]);
+const storageFree = gauge("quorate_storage_free_bytes", "Free space on each local storage.", ["namespace", "storage"]);
 
 /** Reads what this node's storages hold, and reports it in the node's DiskInventory. */
 export class Inventory {

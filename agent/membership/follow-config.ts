@@ -102,7 +102,7 @@ export async function followConfig(
   if (runsAlready(input, published.version) && (await isOnDisk(host, published.conf, authkey))) {
     await superviseCorosync(host);
     if (await needOnlyMajority(host, quorum))
-      log.warn("corosync needed more votes than the majority, and was told to recount");
+      log.warn("corosync needed more votes than the majority, so a recount was requested");
     return loaded;
   }
   try {

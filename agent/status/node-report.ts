@@ -107,7 +107,7 @@ export class NodeReport {
       // All else that this node reports is needed. The guests wait.
       log.warn(
         { reason: classify(error).reason },
-        `guests without a node can't be looked for: ${classify(error).message}`,
+        `cannot search for guests without a node: ${classify(error).message}`,
       );
       return {};
     }

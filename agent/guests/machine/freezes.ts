@@ -41,7 +41,7 @@ export class Freezes {
     try {
       // Only a guest agent that answers is told to freeze. Otherwise the command could wait for it, and work much later.
       if ((await this.#inTime(agent.command("guest-fsfreeze-status"))) !== "thawed")
-        throw new QuorateError("Locked", "somebody else has told the guest agent to freeze");
+        throw new QuorateError("Locked", "the guest agent was frozen by another client");
       await this.#host.writeFileAtomic(mark(key), "", { mode: 0o600, untilReset: true });
     } catch (error) {
       agent[Symbol.dispose]();

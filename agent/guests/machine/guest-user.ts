@@ -179,5 +179,5 @@ export class GuestUsers {
 }
 
 function closed(how: "read" | "write", path: string): Error {
-  return invalid(`a user of its own cannot ${how} ${path}; look at its mode and that of the folders it is in`);
+  return invalid(`a user of its own cannot ${how} ${path}; check its mode and that of its parent folders`);
 }

@@ -151,7 +151,7 @@ async function keep(
 async function describe(asked: readonly WireVolume[], peer: string, options: ServedVolumes): Promise<Result> {
   const volumes = asked.map((volume) => located(volume, options));
   for (const vmid of new Set(volumes.map((volume) => volume.vmid)))
-    await requireAllowed(options.mayList, "be told of", vmid, peer);
+    await requireAllowed(options.mayList, "list", vmid, peer);
   const states = await inspectVolumes(volumes, (volume) => storageOf(volume, options));
   return states.map(({ id: _, stamp: _own, ...state }) => state);
 }
@@ -217,7 +217,7 @@ export async function requireMember({ isMember }: ServedVolumes, peer: string): 
 /** Denies by default, also when the check itself fails. */
 async function requireAllowed(
   ask: (vmid: number, from: string) => Promise<Verdict>,
-  what: "change" | "be told of",
+  what: "change" | "list",
   vmid: number,
   peer: string,
 ): Promise<void> {

@@ -682,7 +682,7 @@ describe("what may be asked", () => {
   test("only who may is told what snapshots there are of a guest", async () => {
     assert.equal((await clientOf(n1).describe([volume])).length, 1);
     mayList = async () => ({ allowed: false, reason: "NotOwner", message: "it is owned by n3" });
-    const refused = { reason: "NotOwner", message: /node "n1" may not be told of guest 100 here: it is owned by n3/ };
+    const refused = { reason: "NotOwner", message: /node "n1" may not list guest 100 here: it is owned by n3/ };
     await assert.rejects(clientOf(n1).describe([volume]), refused);
     mayList = async () => {
       throw new Error("no answer");

@@ -224,7 +224,7 @@ export class ZfsStorage implements StorageDriver {
     if (!(await isWritable(this.#host, path, format.isFileSystem))) {
       throw new QuorateError(
         "NotWritable",
-        `${path} cannot be written; look at \`zpool status\` and \`zfs get readonly ${dataset}\``,
+        `${path} cannot be written; check \`zpool status\` and \`zfs get readonly ${dataset}\``,
       );
     }
     // O_DIRECT on a file bypasses the ARC since OpenZFS 2.3. On a zvol it only avoids a second cache.
