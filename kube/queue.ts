@@ -44,9 +44,9 @@ const RETRY: Record<ErrorClass, BackoffLimits> = {
 };
 
 const adds = counter("quorate_queue_adds_total", "Keys added.", ["queue"]);
-const waited = histogram("quorate_queue_wait_duration_seconds", "Time a key was due before its turn came.", ["queue"]);
+const waited = histogram("quorate_queue_wait_duration_seconds", "Time that a due key waited in the queue.", ["queue"]);
 const queues = new LiveSet<WorkQueue>();
-gauge("quorate_queue_depth", "Keys that wait for their turn.", ["queue"], (g) => {
+gauge("quorate_queue_depth", "Keys waiting in the queue.", ["queue"], (g) => {
   g.reset();
   for (const queue of queues) g.set({ queue: queue.name }, queue.depth);
 });

@@ -63,7 +63,7 @@ function stateOf(pod: Pod | undefined, namespace: string): Pick<Qnetd, "nodeName
     return { nodeName, ...(pod.metadata.deletionTimestamp === undefined ? { restart: remove(PODS, pod) } : {}) };
   const unplaced = conditionOf("PodScheduled");
   if (unplaced?.status === "False")
-    return problem(`it needs a Kubernetes node that is no host of a cluster, and there is none (${unplaced.message})`);
+    return problem(`it needs a Kubernetes node that is not a host of a cluster, but found none (${unplaced.message})`);
   if (pod.metadata.deletionTimestamp !== undefined)
     return problem(
       `node ${nodeName} has not confirmed that it has stopped; while it may still run there, no other is started. When that node is certainly off: kubectl -n ${namespace} delete pod ${POD} --force`,
