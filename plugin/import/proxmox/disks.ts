@@ -170,7 +170,7 @@ export function storageFor(
   const remedy =
     other === undefined
       ? `add a storage named ${name} to it`
-      : `the volume goes to ${name}; change storageName before you apply it, if that lacks the room`;
+      : `the volume goes to ${name}; change storageName before you apply it, if that lacks free space`;
   const problem = own?.spec
     ? `it needs ZFS or btrfs, unlike ${quoted(id)}`
     : `the Cluster has no storage ${quoted(id)}`;

@@ -81,7 +81,7 @@ const LEFTOVERS: Leftovers = {
     vga: "the machine has a standard VGA screen, for kubectl quorate vnc, and a serial console",
     watchdog: "every machine has an i6300esb watchdog (docs/machines.md)",
     "cpu.flags": "choose a machine.cpuModel that has these flags",
-    ".backup": "a backup has all volumes of a guest; leave room for this one in the store",
+    ".backup": "a backup has all volumes of a guest; reserve space for this one in the store",
     ".firewall":
       "Quorate does not filter a guest's traffic; move the rules into the guest, or to nftables on the hosts",
     ".mtu": "the card has the MTU of its bridge; set it there",

@@ -57,7 +57,7 @@ function rowsOf(
   return el(
     "div.items",
     { key: name, role: "group", "aria-label": label },
-    rows.length === 0 ? el("p.note", "There are none.") : drawn,
+    rows.length === 0 ? el("p.note", "No entries.") : drawn,
     el("button", { type: "button", onClick: add }, addLabel),
   );
 }
