@@ -25,8 +25,10 @@ export interface NodeVerdict {
   readonly state: string;
   /** The higher, the more preferred; undefined where neither a group nor a rule names the node. */
   readonly priority: number | undefined;
-  /** The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
-   * or "" for a guest without volumes or node. */
+  /**
+   * The guest's data there: `here`, `shared`, `current` for a copy that lacks nothing, `lost`, the age of the copy, `none`, `? old` where a wrong clock stamped it,
+   * or "" for a guest without volumes or node.
+   */
   readonly data: string;
   readonly verdict: string;
   /** The guest is there, or could be. */
