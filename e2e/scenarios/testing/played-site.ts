@@ -161,7 +161,7 @@ export class PlayedHost {
         },
       },
       keeper: { ...idle, keep: nothing, disarm: nothing, renewing: (renew: () => Promise<boolean>) => renew() },
-      shutdown: { ...idle, keepUnit: nothing, view: () => ({}) },
+      shutdown: { ...idle, begun: new AbortController().signal, keepUnit: nothing, view: () => ({}) },
       reset: { read: nothing },
       qdevice: idle,
       membership: idle,
